@@ -62,11 +62,13 @@ groups:
           summary: '{{ $labels.instance }} fails {{ $value | humanizePercentage }} of its requests'
           runbook: docs/runbook/QuorliteRequestsFail.md
       - alert: QuorliteDiskFillsUp
-        expr: predict_linear(quorlite_disk_free_bytes[6h], 24 * 3600) < 0
+        expr: |
+          predict_linear(quorlite_disk_free_bytes[6h], 24 * 3600)
+            < (quorlite_disk_keep_free_bytes or 0 * quorlite_disk_free_bytes)
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: 'The disk of {{ $labels.instance }} will be full within a day'
+          summary: 'The disk of {{ $labels.instance }} will be full, or below --keep-free, within a day'
           runbook: docs/runbook/QuorliteDiskFillsUp.md
       - alert: QuorliteSlowDisk
         expr: |

@@ -49,6 +49,7 @@ const FLAGS: Readonly<Record<string, string>> = {
   autoBackup: 'auto-backup',
   autoRestore: 'auto-restore',
   historyBytesMax: 'history-size',
+  keepFree: 'keep-free',
   archive: 'archive',
   archiveKey: 'archive-key',
   archiveRetentionMs: 'archive-retention',

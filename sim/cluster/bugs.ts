@@ -16,6 +16,7 @@ import { ERA_BUGS } from './eras/bugs.ts';
 import { FACT_BUGS } from './fact-bugs.ts';
 import { FAILOVER_BUGS } from './failover/bugs.ts';
 import { HISTORY_BUGS } from './history-bugs.ts';
+import { KEEP_FREE_BUGS } from './keep-free/bugs.ts';
 import { LIFECYCLE_BUGS } from './lifecycle/bugs.ts';
 import { LOSS_BUGS } from './losses/bugs.ts';
 import { MANAGE_BUGS } from './manage/bugs.ts';
@@ -72,4 +73,5 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   ...CLAIMS_BUGS,
   ...LOSS_BUGS,
   ...RESCUE_BUGS,
+  ...KEEP_FREE_BUGS,
 };

@@ -264,6 +264,7 @@ export class Machine {
       ...NODE_DEFAULTS,
       ...(this.isOffline ? {} : bucket.settings),
       ...(historyBytesMax !== undefined && { historyBytesMax }),
+      keepFree: { kind: 'bytes', bytes: this.#world.plan.keepFreeBytes ?? 0 },
       restoreFrom: this.restores === undefined ? null : 'sim:',
       restoreEarlier: this.restores?.allowsEarlier === true,
       restoreAt: this.restores?.at ?? null,

@@ -117,6 +117,7 @@ export interface Plan {
   readonly retentionMs?: number;
   /** The space for the history of each node, if that is tight. */
   readonly historyBytesMax?: number;
+  readonly keepFreeBytes?: number;
   /** How much of a log outlasts a checkpoint. With little, an absent node needs a snapshot. */
   readonly trailingBytes?: number;
   /** From this size on, a SQLite file moves into a volume as one copy. Default: none does. */

@@ -87,6 +87,10 @@ export class MountedDisk implements Disk {
     });
   }
 
+  totalBytes(): number {
+    return this.#machine.capacity?.bytes ?? 1024 ** 4;
+  }
+
   freeBytes(): number {
     return this.#machine.freeBytes;
   }

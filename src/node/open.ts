@@ -32,6 +32,7 @@ import { DEFAULT_WRITE_QUEUE } from '../sqlite/request/write-queue-options.ts';
 import { type AssembledNode, assembleNode } from './assemble.ts';
 import { checkPlacement, checkScrub, checkSettings, type OptionNames } from './check.ts';
 import { NODE_DEFAULTS } from './defaults.ts';
+import { keepFreeOf } from './keep-free.ts';
 import { portOf } from './node-port.ts';
 import type { NodeSettings } from './node-settings.ts';
 import type { GrpcSettings, HttpSettings } from './server-settings.ts';
@@ -152,6 +153,11 @@ export interface OpenOptions extends Partial<Defaults> {
    * undos of restores, loads and drops need.
    */
   readonly historyBytesMax?: number;
+  /**
+   * History and undos are deleted while less disk space is free: a number of bytes, or a text such
+   * as `'10GiB'` or `'17%'`. It refuses no write. By default they go when the disk is almost full.
+   */
+  readonly keepFree?: number | string;
   /** Continuously copies all databases and users to `file:///DIRECTORY` or `s3://BUCKET/PREFIX`. */
   readonly archive?: string;
   /** Encrypts the archive. It needs at least 32 characters. To change it, give `NEW,OLD`. */
@@ -256,6 +262,7 @@ const OPEN_OPTIONS: NamesOf<OpenOptions> = {
   autoBackup: true,
   autoRestore: true,
   historyBytesMax: true,
+  keepFree: true,
   archive: true,
   archiveKey: true,
   archiveRetentionMs: true,
@@ -432,6 +439,7 @@ function settingsOf(options: OpenOptions): NodeSettings {
     functions: options.functions === undefined ? null : toFileUrl(options.functions),
     autoBackup: options.autoBackup ?? null,
     autoRestore: options.autoRestore ?? null,
+    keepFree: keepFreeOf(options.keepFree ?? 0),
     cdcConfig: null,
     discovery: options.discovery === undefined ? null : { config: null, ...options.discovery },
     leavesOnStop: false,

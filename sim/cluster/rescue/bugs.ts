@@ -47,7 +47,7 @@ export const RESCUE_BUGS: Readonly<Record<string, Bug>> = {
   ]),
   'rescue: history gives way for pinned blobs': bugOf('readers', [
     STORE,
-    'excess.isForDisk ? worthDeleting',
+    'isForDisk ? worthDeleting',
     'false ? worthDeleting',
   ]),
   'rescue: a download pins all blobs': bugOf('readers', [

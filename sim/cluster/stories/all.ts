@@ -9,6 +9,7 @@ import { CLONE_STORIES } from '../clones/story.ts';
 import { CROWDED_STORIES } from '../crowded/story.ts';
 import { DISK_STORIES } from '../disks/story.ts';
 import { FAILOVER_STORIES } from '../failover/stories.ts';
+import { KEEP_FREE_STORIES } from '../keep-free/stories.ts';
 import { MANAGE_STORIES } from '../manage/stories.ts';
 import { RECOVERY_STORIES } from '../recovery/stories.ts';
 import { REDUNDANCY_STORIES } from '../redundancy/stories.ts';
@@ -45,6 +46,7 @@ export const STORIES: readonly Story[] = [
   ...MANAGE_STORIES,
   ...CLAIMS_STORIES,
   ...RESCUE_STORIES,
+  ...KEEP_FREE_STORIES,
   ...TEAM_STORIES,
   ...SCRIPTED_STORIES,
   ...BACKGROUND_STORIES,

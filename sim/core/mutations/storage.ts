@@ -134,6 +134,7 @@ function methods(disk: Disk): Disk {
       disk.syncDirectorySoon(directory, done);
     },
     freeBytes: (path) => disk.freeBytes(path),
+    totalBytes: (path) => disk.totalBytes(path),
   };
 }
 

@@ -1,3 +1,4 @@
+import type { DiskAmount } from '../pure/disk-amount.ts';
 import { QuorliteError } from '../pure/errors.ts';
 import type { Disk } from './disk.ts';
 
@@ -18,7 +19,8 @@ type DiskUser =
 
 /**
  * The users of a disk, in the order in which they give way, with the free space that each leaves.
- * A node stops if its journal cannot grow.
+ * A node stops if its journal cannot grow. History and undos also leave the *line* free, which
+ * `--keep-free` sets. No refusal depends on the line.
  */
 export const FREE_BYTES: Readonly<Record<DiskUser, number>> = {
   /** History is deleted. Temporary files count as free space here, so they never cause that. */
@@ -60,6 +62,12 @@ export function checkFreeSpace(disk: Disk, path: string, bytes: number): void {
   const available = Math.floor(free / MEBIBYTE);
   const text = `${needed} MiB of free disk space is needed, but only ${available} MiB is available`;
   throw new QuorliteError('disk-full', text);
+}
+
+/** Returns an amount in bytes, for the file system of `path`. @throws {QuorliteError} `disk` */
+export function bytesOfAmount(disk: Disk, path: string, amount: DiskAmount): number {
+  if (amount.kind === 'bytes') return amount.bytes;
+  return Math.ceil((disk.totalBytes(path) * amount.percent) / 100);
 }
 
 /** Returns the size of a file, or 0 if it does not exist. */

@@ -160,6 +160,10 @@ export class MemoryDisk implements Disk {
     this.soon(done, () => this.syncDirectory(directory));
   }
 
+  totalBytes(_path: string): number {
+    return this.capacityBytes;
+  }
+
   freeBytes(_path: string): number {
     return Math.max(0, this.capacityBytes - this.#used());
   }

@@ -95,6 +95,13 @@ export class NodeDisk implements Disk {
       return bavail * bsize;
     });
   }
+
+  totalBytes(path: string): number {
+    return attempt(`measure the file system of ${path}`, () => {
+      const { blocks, bsize } = fs.statfsSync(path);
+      return blocks * bsize;
+    });
+  }
 }
 
 class NodeFile implements DiskFile {

@@ -1,5 +1,6 @@
 /** Judges the figures of a disk, for a running node and for `doctor node`. */
 
+import type { NodeFigures } from './node-figures.ts';
 import type { ProblemReport } from './problems/problem.ts';
 
 const MIB = 2 ** 20;
@@ -17,17 +18,24 @@ const SYNC_MS_SLOW = 25;
  */
 export const DISK_MS_MIN = 0.008;
 
-/** Says how much of a disk is free. */
-export function spaceText(freeBytes: number): string {
-  const digits = String(Math.floor(freeBytes / MIB));
-  return `${digits.replaceAll(/\B(?=(\d{3})+$)/g, ',')} MiB are free`;
+/** The free space of a disk, and the line of `--keep-free`. */
+export type DiskRoom = Pick<NodeFigures, 'diskFreeBytes' | 'keepFreeBytes'>;
+
+/** Says how much of a disk is free, and how far that is from the line. */
+export function spaceText({ diskFreeBytes, keepFreeBytes = 0 }: DiskRoom): string {
+  const free = `${mebibytesText(diskFreeBytes)} are free`;
+  if (keepFreeBytes === 0) return free;
+  const distance = mebibytesText(Math.abs(diskFreeBytes - keepFreeBytes));
+  const side = diskFreeBytes < keepFreeBytes ? 'less' : 'more';
+  return `${free}, ${distance} ${side} than --keep-free`;
 }
 
-/** Returns null if the disk has enough free space. */
-export function spaceProblemOf(freeBytes: number): ProblemReport | null {
-  if (freeBytes >= FREE_BYTES_LOW) return null;
-  const level = freeBytes < FREE_BYTES_MIN ? 'error' : 'warning';
-  return { kind: 'space-low', level, message: spaceText(freeBytes) };
+/** Returns null if the disk has enough room above the line. */
+export function spaceProblemOf(room: DiskRoom): ProblemReport | null {
+  const { diskFreeBytes, keepFreeBytes = 0 } = room;
+  if (diskFreeBytes - keepFreeBytes >= FREE_BYTES_LOW) return null;
+  const level = diskFreeBytes < FREE_BYTES_MIN ? 'error' : 'warning';
+  return { kind: 'space-low', level, message: spaceText(room) };
 }
 
 /** Says how long a typical sync takes. */
@@ -44,4 +52,9 @@ export function syncProblemOf(syncMs: number): ProblemReport | null {
       : 'Disk syncs are so fast that the data probably does not reach a real disk. ' +
         'Put --data on persistent storage';
   return { kind: 'disk-slow', message: syncText(syncMs), remedy };
+}
+
+function mebibytesText(bytes: number): string {
+  const digits = String(Math.floor(bytes / MIB));
+  return `${digits.replaceAll(/\B(?=(\d{3})+$)/g, ',')} MiB`;
 }

@@ -7,6 +7,8 @@ export interface NodeFigures {
   /** The number of other members that are connected to it. */
   readonly connected: number;
   readonly diskFreeBytes: number;
+  /** The line of `--keep-free`, or 0. Earlier releases do not report it. */
+  readonly keepFreeBytes?: number;
   /** The mean duration of its syncs. Null before the first. */
   readonly syncMs: number | null;
   /** How many of the databases in use it leads. */

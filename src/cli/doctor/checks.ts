@@ -83,7 +83,7 @@ function listedBy({ status }: Observation, redundancy: RedundancySighting): Find
 /** Shows the figures that are good. The node's list has the others. */
 function* passedBy({ status: { figures, problems, sidecar } }: Observation): Generator<Finding> {
   if (!figures || problems === undefined) return;
-  const machine = [judgeSpace(figures.diskFreeBytes), ...figures.certificates.map(judgeEnd)];
+  const machine = [judgeSpace(figures), ...figures.certificates.map(judgeEnd)];
   yield* machine.filter(({ level }) => level === 'ok');
   for (const { volume, shares } of figures.volumes) {
     if (shares?.[0] === undefined || limitProblemOf(volume, shares) !== null) continue;

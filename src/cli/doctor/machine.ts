@@ -2,6 +2,7 @@
 
 import { expiryProblemOf, expiryText } from '../../base/net/certificate-renewal.ts';
 import {
+  type DiskRoom,
   spaceProblemOf,
   spaceText,
   syncProblemOf,
@@ -12,9 +13,9 @@ import { type Finding, judge } from './finding.ts';
 import { found } from './listed.ts';
 
 /** Checks that the data directory has enough free space. */
-export function judgeSpace(freeBytes: number): Finding {
-  const problem = spaceProblemOf(freeBytes);
-  return problem === null ? judge('space', spaceText(freeBytes)) : found(problem);
+export function judgeSpace(room: DiskRoom): Finding {
+  const problem = spaceProblemOf(room);
+  return problem === null ? judge('space', spaceText(room)) : found(problem);
 }
 
 /** Checks the typical duration of a sync, which is null before the first. */

@@ -9,6 +9,7 @@ import {
 } from '../../application/launch/inspection.ts';
 import { accountToRunAs, readProfile } from '../../application/launch/profile/profile.ts';
 import { routesOf } from '../../application/proxy/routes.ts';
+import { bytesOfAmount } from '../../base/disk/free-space.ts';
 import { NodeDisk } from '../../base/disk/node-disk.ts';
 import {
   type CertificateFiles,
@@ -24,6 +25,7 @@ import { readAuthFile } from '../../cluster/users/auth-file.ts';
 import { readTokenKeys } from '../../cluster/users/token-keys.ts';
 import { checkSettings } from '../../node/check.ts';
 import { discoveryOf } from '../../node/discovery.ts';
+import { defaultKeepFree, nearestExisting } from '../../node/keep-free.ts';
 import { findCgroupMoves } from '../../process/watchdog-cgroup.ts';
 import { readIdentification } from '../../replication/journal/directory.ts';
 import { findCommandMountSetup } from '../../volume/mount/mount-setup.ts';
@@ -212,12 +214,13 @@ function checkData({ data, id }: ServeOptions): readonly Finding[] {
   ];
 }
 
-function checkDisk({ data }: ServeOptions): readonly Finding[] {
-  let directory = data;
-  while (!existsSync(directory) && directory !== path.dirname(directory))
-    directory = path.dirname(directory);
+function checkDisk(options: ServeOptions): readonly Finding[] {
+  const directory = nearestExisting(options.data);
+  const disk = new NodeDisk();
+  const keepFree = options.keepFree ?? defaultKeepFree(options);
+  const keepFreeBytes = bytesOfAmount(disk, directory, keepFree);
   return [
-    judgeSpace(new NodeDisk().freeBytes(directory)),
+    judgeSpace({ diskFreeBytes: disk.freeBytes(directory), keepFreeBytes }),
     judgeSync(measureSyncs(directory).percentileMs(0.5)),
   ];
 }

@@ -6,7 +6,7 @@ import { judgeMembers, judgeOffset, judgeQuorum } from './rules.ts';
 
 test('judgeSpace() and judgeSync() report full, slow and volatile disks', () => {
   assert.deepEqual(
-    [1e7, 5e8, 1e10].map((bytes) => judgeSpace(bytes).level),
+    [1e7, 5e8, 1e10].map((diskFreeBytes) => judgeSpace({ diskFreeBytes }).level),
     ['error', 'warning', 'ok'],
   );
   assert.deepEqual(

@@ -2,7 +2,9 @@ import { isIP } from 'node:net';
 import path from 'node:path';
 
 import { isWildcard } from '../../base/pure/address.ts';
+import { DISK_AMOUNT_RULE, type DiskAmount, parseDiskAmount } from '../../base/pure/disk-amount.ts';
 import type { Address } from '../../base/pure/ids.ts';
+import { SIZE_UNITS, toBytes } from '../../base/pure/size-units.ts';
 
 /** Describes and parses one type of option value. */
 export interface ValueType<T> {
@@ -28,17 +30,6 @@ const DURATION_UNITS: Readonly<Record<string, number>> = {
   s: 1000,
   m: 60_000,
   h: 3_600_000,
-};
-const SIZE_UNITS: Readonly<Record<string, number>> = {
-  B: 1,
-  KiB: 2 ** 10,
-  MiB: 2 ** 20,
-  GiB: 2 ** 30,
-  TiB: 2 ** 40,
-  KB: 1e3,
-  MB: 1e6,
-  GB: 1e9,
-  TB: 1e12,
 };
 const ID = /^[A-Za-z0-9][A-Za-z0-9_.-]{0,62}$/;
 const HOST_NAME = /^(?=.{1,253}$)[A-Za-z0-9_]([A-Za-z0-9_.-]*[A-Za-z0-9_])?$/;
@@ -125,6 +116,19 @@ export function duration(range: { readonly min: string; readonly max: string }):
 /** A size such as `64MiB` or `1000000`, parsed to bytes. `range` uses the same notation. */
 export function size(range: { readonly min: string; readonly max: string }): ValueType<number> {
   return measure({ ...range, placeholder: 'size', example: '64MiB', read: toBytes });
+}
+
+/** An option type for a size, or a percentage of a disk. */
+export function diskAmount(): ValueType<DiskAmount> {
+  return {
+    placeholder: 'size|percent',
+    limit: '',
+    parse(value) {
+      const amount = parseDiskAmount(value);
+      if (amount !== null) return amount;
+      throw new ValueError(DISK_AMOUNT_RULE);
+    },
+  };
 }
 
 /** Formats milliseconds in the notation that `duration` parses. */
@@ -240,12 +244,6 @@ function toMs(value: string): number | null {
   if (value === '0') return 0;
   const parts = /^(\d{1,9}(?:\.\d{1,6})?)(ms|s|m|h)$/.exec(value);
   return parts === null ? null : Number(parts[1]) * (DURATION_UNITS[parts[2] ?? ''] ?? NaN);
-}
-
-function toBytes(value: string): number | null {
-  const parts = /^(\d{1,15}(?:\.\d{1,6})?) ?(B|KiB|MiB|GiB|TiB|KB|MB|GB|TB)?$/.exec(value);
-  if (parts === null) return null;
-  return Math.round(Number(parts[1]) * (SIZE_UNITS[parts[2] ?? 'B'] ?? NaN));
 }
 
 function toReachable(value: string): Address {

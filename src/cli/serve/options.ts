@@ -1,4 +1,5 @@
 import { DISCOVERY_MODES, type DiscoveryMode } from '../../base/pure/discovery-mode.ts';
+import type { DiskAmount } from '../../base/pure/disk-amount.ts';
 import type { Address } from '../../base/pure/ids.ts';
 import { type Role, ROLES } from '../../base/pure/role.ts';
 import { MEMORY_BYTES_MIN } from '../../base/system/memory.ts';
@@ -14,6 +15,7 @@ import {
   address,
   addressList,
   count,
+  diskAmount,
   duration,
   durationText,
   filePath,
@@ -93,6 +95,7 @@ export interface ServeOptions {
   readonly scrubRate: number;
   readonly scrubPause: number;
   readonly historySize: number | null;
+  readonly keepFree: DiskAmount | null;
   readonly archive: string | null;
   readonly archiveKey: string | null;
   readonly archiveRetention: number;
@@ -374,6 +377,12 @@ export const serveOptions: OptionTable<ServeOptions> = {
     about:
       'disk space for the earlier states of all databases; 0 keeps none on this node. ' +
       'Without it, 8GiB and the undos of restores, loads and drops',
+  }),
+  keepFree: optional(diskAmount(), {
+    group: BACKUPS,
+    about:
+      'delete history and undos while less disk space is free, such as 10GiB or 20%. ' +
+      "Without it, 17% with --csi on kubelet's file system, and else when the disk is almost full",
   }),
   archive: optional(text('url'), {
     group: BACKUPS,

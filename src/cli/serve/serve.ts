@@ -11,6 +11,7 @@ import { budgetBesideApplication, memoryShare, setMemoryBytes } from '../../base
 import { type AssembledNode, assembleNode } from '../../node/assemble.ts';
 import { checkSettings, type OptionNames } from '../../node/check.ts';
 import { NODE_DEFAULTS } from '../../node/defaults.ts';
+import { defaultKeepFree } from '../../node/keep-free.ts';
 import { startMounts } from '../../node/mount-service.ts';
 import type { NodeSettings } from '../../node/node-settings.ts';
 import { isFromFirstRelease } from '../../node/upgrade/index.ts';
@@ -208,6 +209,7 @@ export function settingsOf(options: ServeOptions, logger: Logger): NodeSettings 
     autoBackup: options.autoBackup,
     autoRestore: options.autoRestore,
     historyBytesMax: options.historySize,
+    keepFree: options.keepFree ?? defaultKeepFree(options),
     archive: options.archive,
     archiveKey: options.archiveKey,
     restoreFrom: options.restoreFrom,

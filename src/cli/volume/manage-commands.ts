@@ -15,6 +15,7 @@ import { NAME } from './name-argument.ts';
 import type {
   VolumeCreateOptions,
   VolumeDropOptions,
+  VolumeEraseOptions,
   VolumeForkOptions,
   VolumeListOptions,
   VolumeSetOptions,
@@ -24,6 +25,8 @@ import type {
 const NEEDS_ALL = 'It needs the permission "all".\n';
 
 const STORED = { ...storedSettingOptions, ...accessOptions };
+
+const DROP_ID = { ...count({ min: 1, max: Number.MAX_SAFE_INTEGER }), limit: '' };
 
 const AT_ONCE = SETTING_ROWS.flatMap(({ flag, applies, atOnce }) => {
   if (applies === 'at once') return [`--${flag}`];
@@ -98,7 +101,7 @@ const FORK: CommandSpec<VolumeForkOptions> = {
 const DROP: CommandSpec<VolumeDropOptions> = {
   name: 'drop',
   summary: 'Delete a volume that no node holds. It prints the command that undoes that.',
-  notes: NEEDS_ALL,
+  notes: `A recent fork that is unchanged keeps no undo, if its original exists.\n${NEEDS_ALL}`,
   argument: NAME,
   options: {
     force: option(flag(), { about: 'even if the node has no room for the undo', default: 'false' }),
@@ -111,18 +114,29 @@ const DROP: CommandSpec<VolumeDropOptions> = {
 const UNDROP: CommandSpec<VolumeUndropOptions> = {
   name: 'undrop',
   summary: 'Bring back a dropped volume.',
-  notes: `That works for as long as its history is kept, by default 24 hours.\n${NEEDS_ALL}`,
+  notes: `That works by default for 24 hours, unless the disks run short of space.\n${NEEDS_ALL}`,
   argument: NAME,
   options: {
-    id: optional(
-      { ...count({ min: 1, max: Number.MAX_SAFE_INTEGER }), limit: '' },
-      { about: 'which one, if several had the name (default: the last)' },
-    ),
+    id: optional(DROP_ID, { about: 'which one, if several had the name (default: the last)' }),
     as: optional(text('name'), { about: 'copy it to a volume with this name instead' }),
     ...accessOptions,
   },
   envPrefix: 'QUORLITE_VOLUME_UNDROP_',
   run: async (options, name) => (await import('./manage.ts')).runUndrop(options, String(name)),
+};
+
+const ERASE: CommandSpec<VolumeEraseOptions> = {
+  name: 'erase',
+  summary: 'Delete a dropped volume from all nodes, for good.',
+  notes: `An archive keeps its copy until --archive-retention has passed.\n${NEEDS_ALL}`,
+  argument: NAME,
+  options: {
+    id: optional(DROP_ID, { about: 'which one, if several had the name (default: all)' }),
+    yes: option(flag(), { about: 'do not ask for confirmation', default: 'false' }),
+    ...accessOptions,
+  },
+  envPrefix: 'QUORLITE_VOLUME_ERASE_',
+  run: async (options, name) => (await import('./manage.ts')).runErase(options, String(name)),
 };
 
 /** Adds them to the command `volume`. */
@@ -133,4 +147,5 @@ export function addManageCommands(group: Command, onExit: (code: number) => void
   addCommand(group, FORK, onExit);
   addCommand(group, DROP, onExit);
   addCommand(group, UNDROP, onExit);
+  addCommand(group, ERASE, onExit);
 }

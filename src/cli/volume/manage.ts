@@ -1,4 +1,4 @@
-/** `quorlite volume create`, `set`, `fork`, `drop` and `undrop`. Each gives the exit code. */
+/** `quorlite volume create`, `set`, `fork`, `drop`, `undrop` and `erase`, with their exit codes. */
 
 import { isOutcomeUnknown } from '../../base/pure/error-table.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
@@ -13,9 +13,10 @@ import {
 } from '../../sqlite/request/volume-settings.ts';
 import { doubtAbout } from '../../volume/mount/exclusions.ts';
 import type { VolumeOutcome } from '../../volume/service/manage/creation.ts';
-import type { DropOutcome } from '../../volume/service/manage/management.ts';
+import type { DropOutcome, EraseOutcome } from '../../volume/service/manage/management.ts';
 import { checkVolumeName } from '../../volume/service/manage/settings.ts';
 import { encodeUpload, inChunks } from '../../volume/service/manage/upload.ts';
+import { confirm, unconfirmed } from '../confirm.ts';
 import { connectToAll } from '../connect.ts';
 import { interruptible } from '../interruptible.ts';
 import { givenSettings } from '../options/volume-settings.ts';
@@ -26,6 +27,7 @@ import { openFolder } from './folder-source.ts';
 import type {
   VolumeCreateOptions,
   VolumeDropOptions,
+  VolumeEraseOptions,
   VolumeForkOptions,
   VolumeSetOptions,
   VolumeUndropOptions,
@@ -91,8 +93,10 @@ export async function runDrop(options: VolumeDropOptions, name: string): Promise
   await using port = await connectToAll(options);
   const volume = await resolveVolume(port, name);
   const request = JSON.stringify({ volume, force: options.force });
-  const { id, warnings } = (await send(port, 'drop', request)) as DropOutcome;
+  const { id, copyOf, warnings } = (await send(port, 'drop', request)) as DropOutcome;
   say(`Dropped the volume ${volume}.`);
+  if (copyOf !== undefined)
+    say(`It keeps no undo, because it was an unchanged copy of ${copyOf.volume} at ${copyOf.at}.`);
   if (id === null || warnings.length > 0) return 0;
   return say(`To undo this: ${volumeCommandLine('undrop', [volume], ['--id', String(id)])}`);
 }
@@ -104,6 +108,18 @@ export async function runUndrop(options: VolumeUndropOptions, name: string): Pro
   const volume = await resolveDropped(port, { volume: name, id });
   const outcome = await send(port, 'undrop', JSON.stringify({ volume, id, as }));
   return sayCopied(outcome, `Brought back the volume ${volume}${as === null ? '' : ` as ${as}`}.`);
+}
+
+/** Erases dropped volumes. It asks for confirmation unless `--yes` is given. */
+export async function runErase(options: VolumeEraseOptions, name: string): Promise<number> {
+  const { id, yes } = options;
+  if (!yes && !(await confirm(`Erase ${name}, so that it cannot be brought back?`)))
+    throw unconfirmed(`erase ${name}`);
+  await using port = await connectToAll(options);
+  const volume = await resolveDropped(port, { volume: name, id });
+  const { ids } = (await send(port, 'erase', JSON.stringify({ volume, id }))) as EraseOutcome;
+  const what = ids.length === 1 ? 'the dropped volume' : `${ids.length} dropped volumes named`;
+  return say(`Erased ${what} ${volume}. A node that is down deletes its copy when it returns.`);
 }
 
 function sayCopied({ omitted }: VolumeOutcome, line: string): number {

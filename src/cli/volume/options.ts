@@ -20,6 +20,12 @@ export type VolumeForkOptions = AccessOptions & { readonly at: string | null };
 /** Options of `quorlite volume drop`. */
 export type VolumeDropOptions = AccessOptions & { readonly force: boolean };
 
+/** Options of `quorlite volume erase`. */
+export interface VolumeEraseOptions extends AccessOptions {
+  readonly id: number | null;
+  readonly yes: boolean;
+}
+
 /** Options of `quorlite volume undrop`. */
 export interface VolumeUndropOptions extends AccessOptions {
   readonly id: number | null;

@@ -2,6 +2,7 @@
 
 import { must } from '../../base/pure/assert.ts';
 import type { GroupId, NodeId } from '../../base/pure/ids.ts';
+import type { StoredFork } from '../../sqlite/request/database-settings.ts';
 import type { Change } from './ask.ts';
 import { metadataDatabaseOf } from './names.ts';
 import { beginTenure, isAttached, TENURE_TABLES, tenureOf } from './tenures.ts';
@@ -27,10 +28,12 @@ export function claimVolumes(seen: SeenTenures, node: NodeId): Change[] {
 }
 
 /** Lets a new volume be mounted. Returns a row, unless its metadata is being dropped. */
-export function finishCreation(metadata: GroupId): Change[] {
-  const sql = `UPDATE databases SET settings = json_remove(settings, '$.attached.unfinished')
+export function finishCreation(metadata: GroupId, fork: StoredFork | null): Change[] {
+  const patch = { attached: { fork } };
+  const sql = `UPDATE databases
+    SET settings = json_patch(json_remove(settings, '$.attached.unfinished'), ?)
     WHERE id = ? AND NOT sealed RETURNING id`;
-  return [[sql, BigInt(metadata)]];
+  return [[sql, JSON.stringify(patch), BigInt(metadata)]];
 }
 
 /** Records that the volume of a PersistentVolumeClaim may have data, so a drop needs an undo. */

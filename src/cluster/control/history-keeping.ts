@@ -1,5 +1,6 @@
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { Keeping } from '../../database/history/store.ts';
+import { isOfDroppedFork } from '../catalog/dropped-volumes.ts';
 import type { Catalog } from '../catalog/records.ts';
 import { volumeOf } from '../catalog/volume-rules.ts';
 import type { DatabaseNode } from '../local/database-node.ts';
@@ -16,6 +17,7 @@ export function followHistory(
   const creating = catalog.attached.values().filter((one) => one.settings.attached?.unfinished);
   const unfinished = new Set(creating.map(volumeOf));
   history.keepingOf = (group) => keepingIn(catalog, group, { isArchived, unfinished });
+  history.isOfDroppedFork = (group) => isOfDroppedFork(catalog, group);
   // History begins with a checkpoint.
   for (const [group, machine] of idle)
     if (machine.recorder !== null && history.records(group)) machine.persist(() => {});

@@ -49,7 +49,7 @@ const CAUSES = {
   space: 'the disk was short of space',
   move: 'no node had room for it when it moved',
   error: 'the node has given it up after an error',
-  undo: 'the disk was full, and the undo of a drop, a load or a restore was deleted',
+  undo: 'the disk was short of space, and the undo of a drop, a load or a restore was deleted',
 };
 
 /** Less than this fills no disk. */
@@ -131,9 +131,11 @@ export class ShortHistory {
       const reach = spanText(clock.calendar() - sinceMs);
       const taker =
         kind === 'history-short' ? this.#roomTaker([...own, ...rivals], lineages) : null;
+      const isForLine = node.opened.space.keepFreeBytes > 0 && ['space', 'undo'].includes(cause);
+      const reason = `${CAUSES[cause]}${isForLine ? ' (see --keep-free)' : ''}`;
       const message =
         `The history of ${owner.text} reaches back ${reach}, ` +
-        `not ${spanText(record.settings.historyMs)}, because ${CAUSES[cause]}${taker?.text ?? ''}`;
+        `not ${spanText(record.settings.historyMs)}, because ${reason}${taker?.text ?? ''}`;
       const file = taker?.file ?? null;
       reports.set(key, { kind, subject: owner.name, message, ...(file && { file }) });
     }

@@ -32,6 +32,8 @@ const RESERVE_MS = 10_000;
 /** How long a node may take to say what it has. */
 export const TELL_MS = 1000;
 
+const BELOW_LINE = 'less disk space is free than --keep-free asks for';
+
 type Question =
   | { readonly kind: 'reserve'; readonly group: GroupId; readonly undo: Undo['kind'] }
   | { readonly kind: 'tell'; readonly groups: readonly GroupId[] };
@@ -39,6 +41,8 @@ type Question =
 /** Whether an undo will be kept. With `off`, the settings ask for no history. */
 export type Reservation =
   | { readonly kind: 'reserved' | 'off' }
+  /** The operation may go on, but the undo is about to give way. */
+  | { readonly kind: 'reserved'; readonly reason: string }
   /** With `failed`, no node has refused, so another attempt may succeed. */
   | { readonly kind: 'refused' | 'failed'; readonly reason: string };
 
@@ -67,7 +71,7 @@ export class Undos {
     undo: Undo['kind'],
   ): Promise<Reservation> {
     if (settings.historyMs === 0) return { kind: 'off' };
-    const { node, clock } = this.#parts;
+    const { node, clock, scope } = this.#parts;
     const ask = (id: NodeId): Promise<Reservation> =>
       id === node.id
         ? withTimeout({ clock, timeoutMs: RESERVE_MS }, () => this.#reserveHere(group, undo))
@@ -80,16 +84,21 @@ export class Undos {
       const answer = await ask(id).catch(
         (error: unknown) => ({ kind: 'failed', reason: messageOf(error) }) as const,
       );
-      if (answer.kind === 'reserved') first.resolve(answer);
+      // Another node may have room above its line.
+      if (answer.kind === 'reserved' && 'reason' in answer)
+        scope.after(TELL_MS, () => first.resolve(answer));
+      else if (answer.kind === 'reserved') first.resolve(answer);
       return 'reason' in answer ? { ...answer, reason: `on ${id}, ${answer.reason}` } : answer;
     });
     return Promise.race([first.promise, Promise.all(answers).then(summaryOf)]);
   }
 
-  /** Like `reserve` for an undo, but returns this node's own answer. @throws {QuorliteError} */
+  /** Like `reserve` for an undo, but this node must reserve it too. @throws {QuorliteError} */
   async reserveAlsoHere(record: DatabaseRecord): Promise<Reservation> {
     const found = await this.reserve(record, 'undo');
-    return found.kind === 'off' ? found : await this.#reserveHere(record.id, 'undo');
+    if (found.kind === 'off') return found;
+    const own = await this.#reserveHere(record.id, 'undo');
+    return own.kind === 'reserved' && found.kind === 'reserved' ? found : own;
   }
 
   /** Lists the dropped databases that are within their windows, and that some node may have. */
@@ -183,6 +192,7 @@ export class Undos {
       const { placement } = this.#parts.agent.catalog.databases.get(group) ?? {};
       const stays = (placement?.goal ?? placement?.nodes)?.includes(this.#parts.node.incarnation);
       if (stays === false || (stays === true && !database.isVoter)) throw moved();
+      if (!history.fitsAboveLine(0)) return { kind: 'reserved', reason: BELOW_LINE };
       return { kind: 'reserved' };
     });
   }

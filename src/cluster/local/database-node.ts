@@ -50,6 +50,7 @@ import {
 import { ClusterClock } from '../clock/cluster-clock.ts';
 import { assembleDatabase } from './assemble-database.ts';
 import { DatabaseRules } from './database-rules.ts';
+import { followFreeLine } from './follow-free-line.ts';
 import { askGrpcAddress, tellGrpcAddress } from './grpc-address.ts';
 import { importInitial } from './initial-file.ts';
 import { storedDataOf } from './node-logs.ts';
@@ -125,6 +126,7 @@ export class DatabaseNode {
     const paths = { path: `${storage.directory.path}/history`, temporaryPath: place.directory };
     this.history = new HistoryStore({ disk, clock, logger, bytesMax, ...paths });
     this.blobs = new NodeBlobs(node, options);
+    followFreeLine(this, node);
     this.rules = new DatabaseRules(options, clock);
     this.formerChanges = new FormerChanges({
       disk,

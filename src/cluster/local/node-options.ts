@@ -1,5 +1,6 @@
 import type { ClusterSecrets } from '../../base/net/cluster-secrets.ts';
 import type { PeerTls } from '../../base/net/tls-peers.ts';
+import type { DiskAmount } from '../../base/pure/disk-amount.ts';
 import type { Address, ClusterId, GroupId, NodeId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import type { Scope } from '../../base/system/scope.ts';
@@ -122,6 +123,8 @@ export interface NodeOptions extends Participation {
   readonly trailingBytes: number;
   /** The disk space for the history of all databases; null lets the node choose. Default: 0. */
   readonly historyBytesMax?: number | null;
+  /** The free disk space below which history and undos give way. Default: 0. */
+  readonly keepFree?: DiskAmount;
   /** The setting `copies` of the databases that are made through this node. Default: 0. */
   readonly copies?: number;
   /** How long a node may be absent before others take its place in its teams. */

@@ -100,6 +100,11 @@ export class BlobAccount {
     return this.#finished.values().reduce((sum, { releasedBytes }) => sum + releasedBytes, 0);
   }
 
+  /** Whether this process has counted the blobs of a volume. */
+  isCounted(key: string): boolean {
+    return this.#finished.has(key);
+  }
+
   /** Whether the account of a volume waits for another round. */
   isOutdated(key: string): boolean {
     return (this.#finished.get(key)?.releasedBytes ?? 0) > 0;

@@ -66,6 +66,21 @@ export interface Space {
   readonly temporaryBytes: number;
 }
 
+/** What the line of `--keep-free` asks for; see `free-line.ts`. */
+export interface LineDemand {
+  /** It is negative if there is room above the line. */
+  readonly lackingBytes: number;
+  readonly spoolBytes: number;
+}
+
+/** What the order of the reserved undos follows from. */
+export interface UndoFacts extends Pick<Payers, 'volumeOf'> {
+  /** Whether a group belongs to a dropped fork of a volume that still exists. */
+  readonly isOfDroppedFork: (group: GroupId) => boolean;
+  /** The groups whose undos have given way. */
+  readonly deleted: readonly GroupId[];
+}
+
 /** How much history must be deleted. */
 export interface Excess {
   readonly bytes: number;
@@ -112,10 +127,16 @@ export function reservedBytesOf({ files, retiredBytes, undo }: Holding): number 
   return sum(files, (file) => (isNeeded(file, undo) ? sizeOf(file) : 0)) + (retiredBytes ?? 0);
 }
 
+/** Returns the size of all that goes before a reserved undo. */
+export function unreservedBytesOf(all: readonly Holding[]): number {
+  return sum(all, (one) => bytesOf(one) - reservedBytesOf(one) + looseBlobBytesOf(one, 'all'));
+}
+
 /** Returns what must be deleted. */
 export function excessOf(
   all: readonly Holding[],
   { bytesMax, freeBytes, temporaryBytes }: Space,
+  { lackingBytes, spoolBytes }: LineDemand,
 ): Excess {
   const reserved = sum(all, reservedBytesOf);
   // A database that is written to until its end makes its undo larger than it was reserved.
@@ -125,7 +146,8 @@ export function excessOf(
       : Math.max(bytesMax, reserved + bytesMax * (1 - UNDO_SHARE));
   const urgentBytes = FREE_BYTES.undos - freeBytes;
   const forDatabases = FREE_BYTES.history - freeBytes - temporaryBytes;
-  const forDisk = Math.max(forDatabases, urgentBytes);
+  const forLine = lackingBytes > 0 && unreservedBytesOf(all) < spoolBytes ? 0 : lackingBytes;
+  const forDisk = Math.max(forDatabases, urgentBytes, forLine);
   const counted = bytesMax === null ? 'recent' : 'all';
   const used = sum(all, (one) => bytesOf(one) + looseBlobBytesOf(one, counted));
   const ofVolumes = freeBytes + temporaryBytes < FREE_BYTES.volumeUndos ? 'of volumes' : 'none';
@@ -163,9 +185,19 @@ export function nextToGo<T extends Holding>(
   return greatest(busy, ({ first }) => -oldestMsOf(first))?.first ?? null;
 }
 
-/** Returns the reserved undo that goes first when the disk is full, or null. */
-export function largestOf<T extends Holding>(all: readonly T[]): T | null {
-  return greatest(all, (one) => bytesOf(one) + blobBytesOf(one));
+/** Returns the reserved undo that goes next, or null. Each rule narrows the choice if it can. */
+export function nextUndoToGo<T extends Holding>(all: readonly T[], facts: UndoFacts): T | null {
+  const { volumeOf, isOfDroppedFork, deleted } = facts;
+  // The undo of a volume needs all its databases, so one volume goes before the next is touched.
+  const broken = new Set(deleted.map(volumeOf));
+  const isOfVolume = (group: GroupId): boolean => volumeOf(group) !== undefined;
+  const isBroken = (group: GroupId): boolean => broken.has(volumeOf(group));
+  let choice = all;
+  for (const rule of [isOfDroppedFork, isOfVolume, isBroken]) {
+    const preferred = choice.filter(({ group }) => rule(group));
+    if (preferred.length > 0) choice = preferred;
+  }
+  return greatest(choice, (one) => bytesOf(one) + blobBytesOf(one));
 }
 
 /** Says why the undo of `wanted` does not fit beside those of `others`, or returns null. */

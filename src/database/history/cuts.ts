@@ -62,7 +62,7 @@ export class HistoryCuts {
   add(group: GroupId, cut: HistoryCut): void {
     const earlier = this.#cuts.get(group) ?? cut;
     this.#cuts.set(group, {
-      // The files of an undo go one by one, after its reservation has ended.
+      // The loss of an undo matters more than any later cut.
       cause: earlier.cause === 'undo' ? 'undo' : cut.cause,
       from: Math.min(earlier.from, cut.from),
       untilMs: Math.max(0, earlier.untilMs, cut.untilMs),

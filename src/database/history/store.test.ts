@@ -9,6 +9,7 @@ import { silentLogger } from '../../base/pure/logger.ts';
 import { ManualClock } from '../../base/pure/manual-clock.ts';
 import { PERSIST_DEFAULT } from '../../replication/replica/compaction.ts';
 import { encodeEntries } from './block.ts';
+import { type LineSource, NO_LINE } from './free-line.ts';
 import { PageFile } from './page-file.ts';
 import { HistoryStore } from './store.ts';
 
@@ -302,4 +303,47 @@ test('HistoryStore deletes the history of a claimed copy, and no other', () => {
   space.free = FREE_BYTES.history - size.bytes;
   store.makeRoomFor(0);
   assert.deepEqual([indexes(1), indexes(2)], [[1], []]);
+});
+
+function setUpLine(source: Partial<LineSource> = {}) {
+  const parts = setUp(240_000);
+  parts.store.line.source = { ...NO_LINE, keepFreeBytes: () => GIB, ...source };
+  for (let index = 1; index <= 100; index++) parts.append(1, index);
+  const { bytes } = parts.store;
+  parts.disk.freeBytes = () => GIB - 1 + bytes - parts.store.bytes;
+  return parts;
+}
+
+test('HistoryStore gives one file to a copy at the line, unless an earlier state is read', () => {
+  const { disk, store, indexes } = setUpLine();
+  store.claims.claim('a', { bytes: 50_000, extraBytes: 0 }, store.spaceForCopy(GIB, {}));
+  {
+    using pages = new PageFile(disk, '/data/past.tmp');
+    pages.makeExpendable(store.rebuilt);
+    store.onBelowLine();
+    assert.equal(indexes(1).length, 100);
+  }
+  store.onBelowLine();
+  assert.equal(store.givenUp, 1);
+});
+
+test('HistoryStore keeps the history that feeds an archive below the line', () => {
+  const { clock, store } = setUpLine({ isArchived: () => true });
+  clock.advance(MINUTE_MS);
+  assert.equal(store.givenUp, 0);
+});
+
+test('HistoryStore waits for its account after a start below the line, but not for long', () => {
+  const { clock, store } = setUpLine({ isAccounted: () => false });
+  clock.advance(10_000);
+  assert.equal(store.givenUp, 0);
+  clock.advance(MINUTE_MS);
+  assert.equal(store.givenUp, 1);
+});
+
+test('HistoryStore fetches no undo that the line would delete', () => {
+  const { store } = setUpLine();
+  const fits = (bytes: number): boolean =>
+    store.hasRoomForEnd(2, { bytes, undo: { kind: 'undo', index: 1, bytes } });
+  assert.deepEqual([fits(50_000), fits(150_000)], [true, false]);
 });

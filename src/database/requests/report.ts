@@ -19,6 +19,8 @@ export interface NodeReport {
   /** Total size of the journal files, which hold the replication logs of this node's databases. */
   readonly journalBytes: number;
   readonly diskFreeBytes: number;
+  /** The line of `--keep-free`, or 0. */
+  readonly keepFreeBytes: number;
   /** Whether writes are being rejected because the disk is full. */
   readonly diskLow: boolean;
   /** Whether the process runs too seldom for its election timeout. */
@@ -132,6 +134,7 @@ export function reportOf({ node, machines, threads, nameOf }: ReportParts): Node
     syncs: storage.journal.syncs,
     journalBytes: storage.journal.status().bytes,
     diskFreeBytes: space.freeBytes,
+    keepFreeBytes: space.keepFreeBytes,
     diskLow: space.low,
     starved: node.starvation.isStarved,
     diskSick: node.disks.problem !== null,

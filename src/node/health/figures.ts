@@ -21,7 +21,7 @@ export function figuresOf(sources: FigureSources): NodeFigures | null {
   const { databases, application, certificates } = sources;
   const report = databases.report();
   if (report === null) return null;
-  const { connected, diskFreeBytes, syncs, awake } = report;
+  const { connected, diskFreeBytes, keepFreeBytes, syncs, awake } = report;
   const behind = awake.flatMap((one) => one.behind);
   const lags = [...Map.groupBy(behind, ({ member }) => member)].map(([member, all]) => ({
     member,
@@ -30,6 +30,7 @@ export function figuresOf(sources: FigureSources): NodeFigures | null {
   return {
     connected,
     diskFreeBytes,
+    keepFreeBytes,
     syncMs: syncs.count === 0 ? null : syncs.sumMs / syncs.count,
     leads: awake.filter(({ role }) => role === 'leader').length,
     lags,

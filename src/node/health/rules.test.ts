@@ -11,7 +11,7 @@ import { databaseProblemsOf, diskProblemsOf, placementProblemsOf } from './rules
 import { StateAges } from './state-ages.ts';
 import { holderProblemsOf, volumeProblemsOf } from './volume-rules.ts';
 
-const DISK = { diskFreeBytes: 2 ** 31, diskSick: false, syncWaitedMs: 0 };
+const DISK = { diskFreeBytes: 2 ** 31, keepFreeBytes: 0, diskSick: false, syncWaitedMs: 0 };
 
 function linesOf(reports: Iterable<ProblemReport>): string[] {
   return [...reports].map(describeProblem).map(({ level, message }) => `${level}: ${message}`);

@@ -20,11 +20,11 @@ const ARCHIVE_LAG_MS_MAX = 60_000;
 
 /** The watches of the disk raise the states that they act on. This yields the others. */
 export function* diskProblemsOf(
-  report: Pick<NodeReport, 'diskFreeBytes' | 'diskSick' | 'syncWaitedMs'>,
+  report: Pick<NodeReport, 'diskFreeBytes' | 'keepFreeBytes' | 'diskSick' | 'syncWaitedMs'>,
   syncMs: number | null,
 ): Problems {
-  const { diskFreeBytes, diskSick, syncWaitedMs } = report;
-  const space = spaceProblemOf(diskFreeBytes);
+  const { diskSick, syncWaitedMs } = report;
+  const space = spaceProblemOf(report);
   if (space !== null) yield space;
   // A disk in memory is a choice, on which only `doctor` advises.
   const sync = syncMs === null || syncMs < DISK_MS_MIN ? null : syncProblemOf(syncMs);

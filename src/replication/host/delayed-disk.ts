@@ -82,6 +82,10 @@ export class DelayedDisk implements Disk {
     this.#disk.syncDirectorySoon(directory, done);
   }
 
+  totalBytes(path: string): number {
+    return this.#disk.totalBytes(path);
+  }
+
   freeBytes(path: string): number {
     return this.#disk.freeBytes(path);
   }

@@ -6,6 +6,7 @@ import { finished, runTask, type Task } from '../../base/disk/task.ts';
 import type { ClusterSecrets } from '../../base/net/cluster-secrets.ts';
 import type { PeerTls } from '../../base/net/tls-peers.ts';
 import type { Clock } from '../../base/pure/clock.ts';
+import { type DiskAmount, NO_DISK_AMOUNT } from '../../base/pure/disk-amount.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Address, ClusterId, GroupId, NodeId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
@@ -88,6 +89,7 @@ export interface OpenNodeOptions extends Participation, Pick<NodeHostOptions, 's
   /** When to sync the state machine to disk; null for the default. */
   readonly persist: PersistOptions | null;
   readonly trailingBytes: number;
+  readonly keepFree?: DiskAmount;
   readonly syncDelayMs: number;
   readonly logger: Logger;
   readonly version: string;
@@ -322,7 +324,7 @@ function watchMachine(
 }
 
 function watchSpace(
-  { logger, directory: path }: HostOptions,
+  { logger, directory: path, keepFree = NO_DISK_AMOUNT }: HostOptions,
   parts: {
     readonly disk: Disk;
     readonly clock: Clock;
@@ -336,6 +338,7 @@ function watchSpace(
     clock,
     logger,
     path,
+    keepFree,
     onChange: (low) => late.host?.refuseWrites(low),
     onFatal: (error) => failLate(late, error),
   });

@@ -19,6 +19,7 @@ function setup(freeMib: number) {
     clock,
     logger: silentLogger,
     path: '/',
+    keepFree: { kind: 'percent', percent: 17 },
     onChange: (low) => told.push(low),
     onFatal: (error) => errors.push(error),
   });
@@ -79,4 +80,13 @@ test('SpaceWatch reports nothing after it is stopped', () => {
   disk.capacityBytes = 0;
   clock.advance(10_000);
   assert.deepEqual(told, []);
+});
+
+test('SpaceWatch moves a line in percent when the file system is enlarged', () => {
+  const { clock, disk, watch } = setup(100);
+  watch.start();
+  assert.equal(watch.keepFreeBytes, 17 * MIB);
+  disk.capacityBytes *= 2;
+  clock.advance(1000);
+  assert.equal(watch.keepFreeBytes, 34 * MIB);
 });

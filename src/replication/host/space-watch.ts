@@ -1,6 +1,7 @@
 import type { Disk } from '../../base/disk/disk.ts';
-import { FREE_BYTES } from '../../base/disk/free-space.ts';
+import { bytesOfAmount, FREE_BYTES } from '../../base/disk/free-space.ts';
 import type { Clock } from '../../base/pure/clock.ts';
+import type { DiskAmount } from '../../base/pure/disk-amount.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { problemsOf } from '../../base/pure/problems/list.ts';
@@ -8,7 +9,7 @@ import { Scope } from '../../base/system/scope.ts';
 
 /**
  * The minimum interval between free space checks. A disk with more free space takes longer to fill,
- * so this value is multiplied by the number of free GiB. The result is capped at `LOOK_MS_MAX`.
+ * so this value is multiplied by the free GiB above the line. The result is capped at `LOOK_MS_MAX`.
  */
 const CHECK_INTERVAL_MS = 250;
 const LOOK_MS_MAX = 5000;
@@ -23,6 +24,8 @@ export interface SpaceWatchOptions {
   readonly logger: Logger;
   /** The data directory. */
   readonly path: string;
+  /** The line: the free space below which the node deletes what it may discard. */
+  readonly keepFree: DiskAmount;
   /** Called when free space becomes too low for writes, or sufficient again. */
   readonly onChange: (low: boolean) => void;
   /** Called if free space cannot be measured. */
@@ -36,11 +39,14 @@ export interface SpaceWatchOptions {
 export class SpaceWatch {
   /** Returns the space that accepted writes have yet to take. It does not count as free. */
   promisedBytes: () => number = () => 0;
+  /** A replaceable callback after each periodic check that finds the disk below the line. */
+  onBelowLine: () => void = () => {};
   readonly #options: SpaceWatchOptions;
   #journalLow = false;
   #diskLow = false;
   readonly #scope: Scope;
   #freeBytes = 0;
+  #keepFreeBytes = 0;
 
   constructor(options: SpaceWatchOptions) {
     this.#options = options;
@@ -55,6 +61,16 @@ export class SpaceWatch {
   /** The free space at the last check. */
   get freeBytes(): number {
     return this.#freeBytes;
+  }
+
+  /** The line at the last check, or 0. */
+  get keepFreeBytes(): number {
+    return this.#keepFreeBytes;
+  }
+
+  /** Whether history, and all else that the node may discard, had to give way at the last check. */
+  get isBelowLine(): boolean {
+    return this.#freeBytes < Math.max(FREE_BYTES.history, this.#keepFreeBytes);
   }
 
   /**
@@ -80,12 +96,13 @@ export class SpaceWatch {
   #lookAgain(): void {
     const afterMs = Math.min(
       LOOK_MS_MAX,
-      CHECK_INTERVAL_MS * Math.max(1, this.#freeBytes / 2 ** 30),
+      CHECK_INTERVAL_MS * Math.max(1, (this.#freeBytes - this.#keepFreeBytes) / 2 ** 30),
     );
     this.#scope.after(afterMs, () => {
       try {
         this.#measure();
         this.#lookAgain();
+        if (this.#freeBytes < this.#keepFreeBytes) this.onBelowLine();
       } catch (error) {
         this.#options.onFatal(QuorliteError.from(error, 'disk'));
       }
@@ -93,9 +110,10 @@ export class SpaceWatch {
   }
 
   #measure(): void {
-    const { disk, path } = this.#options;
+    const { disk, path, keepFree } = this.#options;
     const before = this.low;
     this.#freeBytes = disk.freeBytes(path);
+    this.#keepFreeBytes = bytesOfAmount(disk, path, keepFree);
     const leftBytes = this.#freeBytes - this.promisedBytes();
     this.#diskLow = leftBytes < FREE_BYTES.writes + (this.#diskLow ? MARGIN_BYTES : 0);
     this.#tell(before);

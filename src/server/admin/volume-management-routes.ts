@@ -35,7 +35,7 @@ interface VolumeCall extends Managed {
 /** An upload holds its volume, so that of a lost client must end. */
 const SILENCE_MS = 300_000;
 
-const ACTIONS = { check, create, upload: create, set, drop, undrop, fork };
+const ACTIONS = { check, create, upload: create, set, drop, undrop, erase, fork };
 
 /** Returns the handlers by their paths. */
 export function managementHandlers(
@@ -122,10 +122,9 @@ async function drop({ management, volume, fields }: VolumeCall): Promise<VolumeO
 
 async function undrop(call: VolumeCall): Promise<VolumeOutcome> {
   const { management, volume, signal } = call;
-  const { id = null, as = null, ...rest } = call.fields;
+  const { id: given, as = null, ...rest } = call.fields;
   checkNoMore(rest);
-  if (id !== null && !isCount(id, Number.MAX_SAFE_INTEGER))
-    throw malformed('"id" must be the number of a dropped volume');
+  const id = parseId(given);
   if (as === null) return await management.undrop({ volume, id });
   const copy = call.permitted(as, 'as');
   return await management.fork({
@@ -135,6 +134,12 @@ async function undrop(call: VolumeCall): Promise<VolumeOutcome> {
     settings: {},
     signal,
   });
+}
+
+function erase({ management, volume, fields }: VolumeCall): Promise<VolumeOutcome> {
+  const { id, ...rest } = fields;
+  checkNoMore(rest);
+  return management.erase({ volume, id: parseId(id) });
 }
 
 function fork({
@@ -162,6 +167,11 @@ async function* untilSilent(pieces: AsyncIterator<Uint8Array>): Pieces {
     if (next.done === true) return;
     yield next.value;
   }
+}
+
+function parseId(id: unknown = null): number | null {
+  if (id === null || isCount(id, Number.MAX_SAFE_INTEGER)) return id;
+  throw malformed('"id" must be the number of a dropped volume');
 }
 
 function parseSize(size: unknown): ContentSize {

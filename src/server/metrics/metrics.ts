@@ -79,6 +79,7 @@ function writeNode(out: Exposition, node: NodeReport): void {
   out.histogram('quorlite_journal_sync_duration_seconds', [[{}, node.syncs]]);
   out.write('quorlite_journal_bytes', node.journalBytes);
   out.write('quorlite_disk_free_bytes', node.diskFreeBytes);
+  out.write('quorlite_disk_keep_free_bytes', node.keepFreeBytes);
   out.write('quorlite_disk_low', Number(node.diskLow));
   out.write('quorlite_disk_sick', Number(node.diskSick));
   out.write('quorlite_disk_wait_seconds', node.syncWaitedMs / 1000);

@@ -42,6 +42,7 @@ export const METRICS = {
   quorlite_journal_sync_duration_seconds: ['histogram', 'Time to sync the journal to disk.'],
   quorlite_journal_bytes: ['gauge', 'Size of the journal files.'],
   quorlite_disk_free_bytes: ['gauge', 'Free space for the data directory.'],
+  quorlite_disk_keep_free_bytes: ['gauge', 'The free space that --keep-free asks for, or 0.'],
   quorlite_disk_low: ['gauge', '1 while writes are refused because the disk is full.'],
   quorlite_disk_sick: [
     'gauge',

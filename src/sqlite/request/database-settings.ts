@@ -94,6 +94,20 @@ export interface AttachedSettings extends StoredValues {
   /** Set until the volume has all its first files. */
   readonly unfinished?: true;
   readonly claim?: StoredClaim;
+  readonly fork?: StoredFork;
+}
+
+/** Where the first files of a volume came from. Earlier releases keep it, and ignore it. */
+export interface StoredFork {
+  readonly volume: string;
+  /** That of the original's metadata, which tells it from other volumes with its name. */
+  readonly lineage: number;
+  /** The time of the copied state, and whether that came from the history. */
+  readonly clockMs: number;
+  readonly isPast: boolean;
+  /** See `FilesDigest`. */
+  readonly names: string;
+  readonly contents: string;
 }
 
 /** The PersistentVolumeClaim of a volume, and what it takes to write its PersistentVolume again. */

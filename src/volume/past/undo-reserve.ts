@@ -1,12 +1,13 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { DatabaseRecord } from '../../cluster/catalog/records.ts';
+import { volumeOf } from '../../cluster/catalog/volume-rules.ts';
 import type { LoadParts } from '../../cluster/history/publish.ts';
 import { warningsOf } from '../../cluster/history/undos.ts';
 
 /**
- * Reserves the last states of a volume's databases. Returns the warnings of a forced operation.
+ * Reserves the last states of a volume's databases. Returns why they may not be kept.
  *
- * @throws {QuorliteError} if any other could not be undone
+ * @throws {QuorliteError} if the operation is not forced, and no undo is reserved
  */
 export async function reserveUndos(
   { undos }: LoadParts,
@@ -17,7 +18,11 @@ export async function reserveUndos(
   for (const record of records) {
     // An undo runs on one node, so the same node must keep all databases.
     const found = await undos.reserveAlsoHere(record);
-    if (found.kind === 'reserved') continue;
+    if (found.kind === 'reserved') {
+      if (warnings.length === 0)
+        warnings.push(...warningsOf(`the volume ${volumeOf(record)}`, found));
+      continue;
+    }
     const reason = 'reason' in found ? found.reason : 'it keeps no history';
     const text = `the present content of ${record.name} cannot be kept for an undo (${reason})`;
     if (!isForced)

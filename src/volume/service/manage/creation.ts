@@ -18,6 +18,7 @@ import type { CopyRoom } from '../../../cluster/control/copy-room.ts';
 import { STEP_MS } from '../../../cluster/control/parts.ts';
 import { createDatabase } from '../../../cluster/databases/create.ts';
 import type { ForkedPast } from '../../../database/history/past-floor.ts';
+import type { StoredFork } from '../../../sqlite/request/database-settings.ts';
 import { MODE } from '../../core/inode.ts';
 import { type Notice, ROOT } from '../../core/protocol.ts';
 import { NO_XATTRS } from '../../core/xattrs.ts';
@@ -29,6 +30,7 @@ import type { SourceEntry } from '../../tables/local-folder.ts';
 import { bytesOfName } from '../../tables/metadata-schema.ts';
 import type { Attachments } from '../tenures/attachments.ts';
 import { dropVolume } from './drop.ts';
+import { FilesDigest } from './files-digest.ts';
 import { checkVolumeName, storedFormOf, type VolumeSettings } from './settings.ts';
 
 /** The parts of a node that make volumes. */
@@ -44,6 +46,8 @@ export interface NewVolume {
   readonly size: ContentSize;
   /** The earlier moment that the entries are of. */
   readonly past?: ForkedPast | undefined;
+  /** The volume that the entries are of, unless that was dropped. */
+  readonly original?: Omit<StoredFork, 'names' | 'contents'> | undefined;
   readonly signal: AbortSignal;
 }
 
@@ -75,7 +79,7 @@ export async function createVolume(
   wanted: NewVolume,
 ): Promise<VolumeOutcome> {
   const { agent, scope, table } = parts;
-  const { volume } = wanted;
+  const { volume, original, settings } = wanted;
   const leftover = await checkCreatable(parts, volume);
   if (leftover !== null) await dropUnfinished(parts, volume, leftover);
   using room = openRoom(parts, wanted);
@@ -83,9 +87,12 @@ export async function createVolume(
   const metadata = await createMetadata(parts, wanted);
   try {
     const signal = AbortSignal.any([wanted.signal, room.signal]);
-    const outcome = await fill(parts, { metadata, room }, { ...wanted, signal });
+    const digest = new FilesDigest(Boolean(settings.claim));
+    const entries = original ? digest.watch(wanted.entries) : wanted.entries;
+    const outcome = await fill(parts, { metadata, room }, { ...wanted, entries, signal });
     await room.confirm();
-    const { rows } = await table.change(finishCreation(metadata.id), STEP_MS);
+    const fork = original ? { ...original, names: digest.names, contents: digest.contents } : null;
+    const { rows } = await table.change(finishCreation(metadata.id, fork), STEP_MS);
     if (rows.length === 0) throw overtaken();
     await agent.tryCatchUp(STEP_MS);
     return outcome;
@@ -181,7 +188,7 @@ async function dropUnfinished(
     await agent.catchUp(STEP_MS);
     await whenSwitched(parts, volume);
   }
-  await dropVolume(parts, { volume, metadata, isForced: true });
+  await dropVolume(parts, { volume, metadata, isForced: true, unchanged: null });
 }
 
 function openRoom(

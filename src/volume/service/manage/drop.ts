@@ -7,10 +7,11 @@ import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import { hexadecimal } from '../../../base/pure/prng.ts';
 import { nullIf } from '../../../base/system/failures.ts';
 import type { Change } from '../../../cluster/catalog/ask.ts';
+import { eraseVolumes } from '../../../cluster/catalog/dropped-volumes.ts';
 import { holdingOf } from '../../../cluster/catalog/holdings.ts';
 import { MAIN } from '../../../cluster/catalog/names.ts';
 import type { DatabaseRecord } from '../../../cluster/catalog/records.ts';
-import { TENURE_TABLES } from '../../../cluster/catalog/tenures.ts';
+import { TENURE_TABLES, tenureOf } from '../../../cluster/catalog/tenures.ts';
 import { begin } from '../../../cluster/catalog/transitions.ts';
 import { freeVolume, hasNoHolder } from '../../../cluster/catalog/volume-tenures.ts';
 import { STEP_MS } from '../../../cluster/control/parts.ts';
@@ -18,6 +19,7 @@ import type { LoadParts } from '../../../cluster/history/publish.ts';
 import { reserveUndos } from '../../past/undo-reserve.ts';
 import { recordsOf, whenSwitched } from '../../tables/databases.ts';
 import { mayHaveData } from './settings.ts';
+import type { UnchangedFork } from './unchanged-fork.ts';
 
 /** What to drop. */
 export interface VolumeDrop {
@@ -26,10 +28,9 @@ export interface VolumeDrop {
   readonly metadata: DatabaseRecord;
   /** Whether it may do without an undo. */
   readonly isForced: boolean;
+  /** If given, the volume keeps no undo, and is dropped only if this still holds. */
+  readonly unchanged: UnchangedFork | null;
 }
-
-/** Makes the nodes free the space of a volume without an undo at once. */
-const FORGET = 'DELETE FROM retired WHERE id IN (SELECT value FROM json_each(?))';
 
 /**
  * Returns why the undo may not be kept.
@@ -38,16 +39,17 @@ const FORGET = 'DELETE FROM retired WHERE id IN (SELECT value FROM json_each(?))
  */
 export async function dropVolume(parts: LoadParts, drop: VolumeDrop): Promise<string[]> {
   const { agent, table, random } = parts;
-  const { volume, metadata, isForced } = drop;
+  const { volume, metadata, isForced, unchanged } = drop;
   const records = [metadata, ...recordsOf(agent.catalog, volume).values()];
   checkDroppable(parts, volume, records);
-  const needsUndo = mayHaveData(metadata.settings.attached);
+  const needsUndo = unchanged === null && mayHaveData(metadata.settings.attached);
   const warnings = needsUndo ? await reserveUndos(parts, records, isForced) : [];
   const drops = records.map((old) => ({ old, token: hexadecimal(random, 32) }));
   const changes = drops.flatMap((one) =>
     begin({ ...one, kind: 'drop', name: null, isForced: false, copy: null }),
   );
   const tokens = drops.map(({ token }) => token);
+  if (unchanged !== null) changes.push(confirmUnchanged(volume, unchanged));
   // A holder that was declared lost must not add a database afterwards, so its tenure ends.
   const decision = [...TENURE_TABLES, ...changes, confirmDrop(drop, tokens), ...freeVolume(volume)];
   const deciding = table.change(decision, STEP_MS);
@@ -56,8 +58,7 @@ export async function dropVolume(parts: LoadParts, drop: VolumeDrop): Promise<st
   try {
     await agent.catchUp(STEP_MS);
     await whenSwitched(parts, volume);
-    if (!needsUndo)
-      await table.change([[FORGET, JSON.stringify(records.map(({ id }) => id))]], STEP_MS);
+    if (!needsUndo) await table.change(eraseVolumes(agent.catalog, [metadata]), STEP_MS);
   } catch (cause) {
     const text = `the drop goes on, but this node cannot follow it (${messageOf(cause)})`;
     throw new QuorliteError('unknown-outcome', text, { cause });
@@ -99,4 +100,11 @@ function confirmDrop({ volume, metadata }: VolumeDrop, tokens: readonly string[]
       OR EXISTS (SELECT 1 FROM spared)
       OR NOT EXISTS (SELECT 1 FROM databases WHERE id = ?3 AND settings = ?4)`;
   return [sql, volume, JSON.stringify(tokens), BigInt(metadata.id), metadata.stored];
+}
+
+/** Fails the transaction if the fork was mounted since its check, or its original is ending. */
+function confirmUnchanged(volume: string, { tenure, original }: UnchangedFork): Change {
+  const sql = `INSERT INTO operations(token) SELECT NULL WHERE ${tenureOf('?1')} <> ?2
+    OR NOT EXISTS (SELECT 1 FROM databases WHERE id = ?3 AND NOT sealed)`;
+  return [sql, volume, BigInt(tenure), BigInt(original.id)];
 }

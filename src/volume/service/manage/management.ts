@@ -1,9 +1,12 @@
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import type { GroupId } from '../../../base/pure/ids.ts';
+import { eraseVolumes } from '../../../cluster/catalog/dropped-volumes.ts';
 import { metadataDatabaseOf } from '../../../cluster/catalog/names.ts';
 import type { DatabaseRecord } from '../../../cluster/catalog/records.ts';
 import { configure } from '../../../cluster/catalog/transitions.ts';
+import { droppedMetadataIn } from '../../../cluster/catalog/volume-rules.ts';
 import { STEP_MS } from '../../../cluster/control/parts.ts';
+import { timeText } from '../../../database/history/moment.ts';
 import { Pace } from '../../../database/history/pace.ts';
 import { noData } from '../../../database/requests/no-data.ts';
 import { changeSettings, NO_VOLUME_SETTINGS } from '../../../sqlite/request/volume-settings.ts';
@@ -35,6 +38,7 @@ import {
 } from './listing.ts';
 import { awaitSettingsFormat } from './settings-format.ts';
 import { mayHaveData, storedPatchOf, type VolumeSettings, volumeSettingsOf } from './settings.ts';
+import { findUnchangedFork } from './unchanged-fork.ts';
 
 /** The parts of a node that manage volumes. */
 export interface ManagementParts extends CreationParts {
@@ -68,10 +72,19 @@ export interface UndropRequest {
   readonly id: GroupId | null;
 }
 
-/** The outcome of a drop. `id` is null if the volume had no data yet, and so has no undo. */
+/** The outcome of a drop. `id` is null if the volume had no data of its own, and has no undo. */
 export interface DropOutcome extends VolumeOutcome {
   readonly id: GroupId | null;
+  /** For an unchanged fork: its original, and the time of the copied state in RFC 3339. */
+  readonly copyOf?: { readonly volume: string; readonly at: string };
 }
+
+/** The outcome of an erasure. */
+export interface EraseOutcome extends VolumeOutcome {
+  readonly ids: readonly GroupId[];
+}
+
+const STAYS_ARCHIVED = 'The archive keeps its copy until --archive-retention has passed';
 
 /**
  * Makes, changes and drops volumes. All methods throw a `QuorliteError`. Those that are given the
@@ -136,14 +149,17 @@ export class VolumeManagement {
     const origin = moment.kind === 'drop' ? 'drop' : 'volume';
     const copy = async (
       image: VolumeImage,
-      { settings }: DatabaseRecord,
+      { settings, lineage }: DatabaseRecord,
       past?: NewVolume['past'],
     ): Promise<VolumeOutcome> => {
       const pace = new Pace(clock, signal);
+      const clockMs = past?.clockMs ?? Math.floor(clock.calendar());
+      const isPast = past !== undefined;
+      const original = origin === 'drop' ? undefined : { volume, lineage, clockMs, isPast };
       const size = await sizeOfImage(image, pace);
       const wanted = { ...request, volume: request.copy, source: entriesIn(image, pace), size };
       const inherited = { ...volumeSettingsOf(settings), claim: null };
-      return await this.#create({ ...wanted, origin, past }, inherited);
+      return await this.#create({ ...wanted, origin, past, original }, inherited);
     };
     return this.#attempt('fork', volume, async () => {
       if (moment.kind === 'now') {
@@ -193,9 +209,42 @@ export class VolumeManagement {
     return this.#attempt('drop', volume, async () => {
       const folder = await this.#folderOf(volume);
       checkUnchanged(folder, seen);
-      const warnings = await dropVolume(this.#parts, { volume, metadata: folder, isForced });
+      const hasData = mayHaveData(folder.settings.attached);
+      const unchanged = hasData ? await findUnchangedFork(this.#parts, folder) : null;
+      const drop = { volume, metadata: folder, isForced, unchanged };
+      const warnings = await dropVolume(this.#parts, drop);
+      if (unchanged !== null) {
+        const copyOf = { volume: unchanged.fork.volume, at: timeText(unchanged.fork.clockMs) };
+        const fields = { volume, original: copyOf.volume, at: copyOf.at };
+        this.#parts.logger.info?.('Dropped an unchanged fork, which keeps no undo', fields);
+        return { id: null, copyOf, warnings };
+      }
       this.#parts.logger.info?.('Dropped a volume', { volume, id: folder.id });
-      return { id: mayHaveData(folder.settings.attached) ? folder.id : null, warnings };
+      return { id: hasData ? folder.id : null, warnings };
+    });
+  }
+
+  /** Makes all nodes delete a dropped volume. Without an `id`, it takes all that had the name. */
+  erase({ volume, id }: UndropRequest): Promise<EraseOutcome> {
+    const { agent, table, node, logger } = this.#parts;
+    return this.#attempt('erase', volume, async () => {
+      await agent.catchUp(STEP_MS);
+      await whenSwitched(this.#parts, volume);
+      const dropped = droppedMetadataIn(agent.catalog).filter(
+        (one) => one.settings.volume === volume && (id ?? one.id) === one.id,
+      );
+      if (dropped.length === 0 && id === null && agent.named.has(metadataDatabaseOf(volume)))
+        throw new QuorliteError('invalid-request', 'it is not dropped. Drop it first');
+      if (dropped.length === 0) throw notDropped();
+      const { rowsAffected } = await table.change(eraseVolumes(agent.catalog, dropped), STEP_MS);
+      if (rowsAffected === 0)
+        throw new QuorliteError('moved', 'another request erases it, or brings it back. Try again');
+      await agent.tryCatchUp(STEP_MS);
+      logger.info?.('Erased a dropped volume', { volume });
+      return {
+        ids: dropped.map((one) => one.id),
+        warnings: node.isArchived ? [STAYS_ARCHIVED] : [],
+      };
     });
   }
 
@@ -216,18 +265,19 @@ export class VolumeManagement {
   }
 
   async #create(
-    request: CreateRequest & Pick<NewVolume, 'origin' | 'past'>,
+    request: CreateRequest & Pick<NewVolume, 'origin' | 'past' | 'original'>,
     defaults: VolumeSettings,
   ): Promise<VolumeOutcome> {
     const { clock, scope } = this.#parts;
-    const { volume, source, origin, past, size = NO_CONTENT, signal = scope.signal } = request;
+    const { volume, source, origin, past, original } = request;
+    const { size = NO_CONTENT, signal = scope.signal } = request;
     const settings = changeSettings(defaults, request.settings);
     await awaitSettingsFormat(this.#parts, settings);
     const entries = ownedBy(
       request.settings.owner ?? null,
       source ?? [emptyRoot(clock.calendar())],
     );
-    const wanted = { volume, settings, entries, origin, past, size, signal };
+    const wanted = { volume, settings, entries, origin, past, original, size, signal };
     const outcome = await createVolume(this.#parts, wanted);
     this.#parts.logger.info?.('Created a volume', { volume });
     return outcome;
@@ -248,8 +298,7 @@ export class VolumeManagement {
       (one) => one.volume === volume && (id === null || one.id === id),
     );
     if (found !== undefined) return found.id;
-    const text = 'the cluster keeps no such dropped volume. See: quorlite volume list --dropped';
-    throw new QuorliteError('not-kept', text);
+    throw notDropped();
   }
 
   /** Makes a failure say what was tried. */
@@ -269,4 +318,9 @@ export class VolumeManagement {
 function checkUnchanged({ id, stored }: DatabaseRecord, seen: SeenVolume | undefined): void {
   if (seen === undefined || (seen.id === id && seen.stored === stored)) return;
   throw new QuorliteError('moved', 'another request has changed it meanwhile. Try again');
+}
+
+function notDropped(): QuorliteError {
+  const text = 'the cluster keeps no such dropped volume. See: quorlite volume list --dropped';
+  return new QuorliteError('not-kept', text);
 }

@@ -1,4 +1,3 @@
-import { FREE_BYTES } from '../../../base/disk/free-space.ts';
 import { decodeText, encodeText } from '../../../base/pure/bytes.ts';
 import { isWorthRetry } from '../../../base/pure/error-table.ts';
 import { hasCode, messageOf } from '../../../base/pure/errors.ts';
@@ -77,7 +76,7 @@ export class BlobCollector {
       oldest: new Map(),
     };
     this.#standings.set(blobs, standing);
-    const isDue = clock.now() >= standing.dueAt || node.opened.space.freeBytes < FREE_BYTES.history;
+    const isDue = clock.now() >= standing.dueAt || node.opened.space.isBelowLine;
     // The narrowing of a pin is a change, so a round follows it.
     if (standing.isRunning || !isDue || blobs.pins.keepsAll || node.opened.disks.hangs) return;
     standing.isRunning = true;

@@ -20,7 +20,7 @@ export const HISTORY_PROBLEMS = {
   'undo-deleted': {
     level: 'warning',
     check: 'history',
-    title: 'The disk is full, so this node deletes an undo that it reserved',
+    title: 'The disk is short of space, so this node deletes an undo that it reserved',
     remedy: 'Free disk space. If you need that state, fork it now from a node that still has it',
     ends: { by: 'cause', when: 'the node has the undo again, or its window has passed' },
     page: 'history.md',

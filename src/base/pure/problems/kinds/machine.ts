@@ -11,9 +11,10 @@ export const MACHINE_PROBLEMS = {
   'space-low': {
     level: 'warning',
     check: 'space',
-    title: 'Less than 1 GiB of the disk is free',
-    remedy: 'Enlarge the disk or remove other files. A node with a full disk rejects writes',
-    ends: { by: 'cause', when: '1 GiB is free' },
+    title: 'Less than 1 GiB of the disk is free, beyond --keep-free',
+    remedy:
+      'Enlarge the disk or remove other files. History goes first, and a full disk rejects writes',
+    ends: { by: 'cause', when: '1 GiB more than --keep-free is free' },
     follows: { here: ['disk-full', 'at-risk'], isTold: true },
   },
   'disk-sick': {

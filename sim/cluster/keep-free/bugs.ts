@@ -1,0 +1,60 @@
+/** Deliberate bugs in `--keep-free`, in the drop of a fork, and in the erasure of a volume. */
+
+import type { Bug, Edit } from '../bug.ts';
+
+const BUDGET = 'database/history/budget.ts';
+const STORE = 'database/history/store.ts';
+const DROP = 'volume/service/manage/drop.ts';
+const DROPPED = 'cluster/catalog/dropped-volumes.ts';
+const UNDOS = 'cluster/history/undos.ts';
+
+/** The bugs, by name. */
+export const KEEP_FREE_BUGS: Readonly<Record<string, Bug>> = {
+  'keep-free: history ignores the line': bugOf('order', [
+    BUDGET,
+    'urgentBytes, forLine)',
+    'urgentBytes)',
+  ]),
+  'keep-free: undos ignore the line': bugOf('below', [
+    STORE,
+    'this.line.takesUndo(lackingBytes)',
+    'false',
+  ]),
+  'keep-free: a fork outlasts a real undo': bugOf('order', [BUDGET, '[isOfDroppedFork, ', '[']),
+  'keep-free: more goes than is needed': bugOf('order', [
+    STORE,
+    'freeBytes + releasedBytes + excusedBytes',
+    'space.freeBytes',
+  ]),
+  'keep-free: a drop does not warn': bugOf('below', [UNDOS, '!history.fitsAboveLine(0)', 'false']),
+  'keep-free: one short node makes a drop warn': bugOf('below', [
+    UNDOS,
+    'scope.after(TELL_MS',
+    'scope.after(0',
+  ]),
+  'keep-free: a commit is no change': bugOf('forks', [
+    'volume/service/manage/unchanged-fork.ts',
+    'read.contents === fork.contents',
+    'true',
+  ]),
+  'keep-free: a late mount is no change': bugOf('forks', [DROP, '<> ?2', '< ?2']),
+  'keep-free: the original may end meanwhile': bugOf('forks', [
+    DROP,
+    'id = ?3 AND NOT sealed',
+    '?3',
+  ]),
+  'keep-free: a namesake is the original': bugOf('forks', [
+    DROPPED,
+    ' && lineage === fork.lineage',
+    '',
+  ]),
+  'keep-free: an erasure takes a namesake': bugOf('erase', [
+    DROPPED,
+    'ownerOf(one) === metadata',
+    'ownerOf(one) >= metadata',
+  ]),
+};
+
+function bugOf(story: string, edit: Edit): Bug {
+  return { story: `keep-free/${story}`, edits: [edit] };
+}

@@ -1,0 +1,137 @@
+/** The promises of `--keep-free`, of the drop of a fork, and of `volume erase`. */
+
+import { VolumeSnapshots } from '../../../src/volume/service/snapshots.ts';
+import { unlink, upload } from '../blobs/programs.ts';
+import { intercept } from '../intercept.ts';
+import type { Machine } from '../machine.ts';
+import { AMPLE_BYTES, PHOTOS, SETTLE_MS, SHOP } from '../rescue/scene.ts';
+import { addRow, KUBELET_MS, LINE_BYTES, type LineScene } from './scene.ts';
+
+/** Less than any one undo has. */
+const STEP_BYTES = 60_000;
+
+/** One disk of three fills step by step. History goes, then a fork's undo, and then a larger one. */
+export async function giveWayInOrder(scene: LineScene): Promise<void> {
+  const { cluster, draw, world } = scene;
+  const tight = draw.pick(cluster.members);
+  const at = await scene.losePhotos();
+  await scene.createWith('real', PHOTOS);
+  await scene.clone(SHOP, 'fork');
+  await scene.change('fork', upload('own'));
+  const real = await scene.drop('real');
+  await scene.drop('fork');
+  await world.sleep(SETTLE_MS);
+  await scene.inject(draw.pick(['kill', 'power']), tight, 1000);
+  await world.sleep(3 * SETTLE_MS);
+  scene.leaveAboveLine(tight, STEP_BYTES);
+  await scene.expectPast(tight, at);
+  const seen = new Set<string>();
+  while (!scene.subjectsOf(tight, 'undo-deleted').includes('real')) {
+    await scene.squeeze(tight, 1000);
+    seen.add(scene.subjectsOf(tight, 'undo-deleted'));
+  }
+  const order = [...seen].join(' > ');
+  scene.expect(order === ' > fork > fork,real', `the undos went in the order "${order}"`);
+  scene.expect(scene.subjectsOf(tight, 'history-short').includes(SHOP), 'no problem names a cut');
+  await scene.expectPast(scene.otherThan(tight), at);
+  await scene.undrop(real);
+}
+
+/** Far below the line, nothing is refused. A drop warns unless some node has room for its undo. */
+export async function workBelowLine(scene: LineScene): Promise<void> {
+  const { cluster, draw, world } = scene;
+  const roomy = draw.pick(cluster.members);
+  for (const one of cluster.members) scene.leaveAboveLine(one, -LINE_BYTES / 4);
+  await scene.createWith(SHOP, PHOTOS);
+  await scene.clone(SHOP, 'fork');
+  const lost = await scene.dropNow(SHOP);
+  scene.expect(/--keep-free/.test(lost.warnings.join()), 'a drop promises an undo without room');
+  await world.sleep(KUBELET_MS);
+  await scene.expectDropped('');
+  scene.leaveAboveLine(roomy, AMPLE_BYTES);
+  const { id, warnings } = await scene.dropNow('fork');
+  scene.expect(warnings.length === 0, `a node has room, but: ${warnings.join()}`);
+  await world.sleep(SETTLE_MS);
+  await scene.undrop({ volume: 'fork', id: Number(id), life: scene.lifeOf('fork') });
+}
+
+/** Only a fork with nothing of its own goes without an undo. */
+export async function dropForks(scene: LineScene): Promise<void> {
+  const { cluster, draw, world } = scene;
+  await scene.createWith(SHOP, ['photo']);
+  await scene.clone(SHOP, 'read');
+  await scene.inject(draw.pick(['kill', 'power']), draw.pick(cluster.members), 1000);
+  await world.sleep(SETTLE_MS);
+  const { id, copyOf } = await scene.dropNow('read');
+  scene.expect(id === null && copyOf?.volume === SHOP, 'an unchanged fork keeps an undo');
+  await scene.expectDropped('');
+  for (const [at, change] of [addRow, upload('photo'), unlink('photo')].entries()) {
+    await scene.clone(SHOP, `changed-${at}`);
+    await scene.change(`changed-${at}`, change);
+    await scene.undrop(await scene.drop(`changed-${at}`));
+  }
+  await scene.clone(SHOP, 'late');
+  await scene.clone(SHOP, 'last');
+  await scene.clone(SHOP, 'orphan');
+  await dropDuring(scene, 'late', () => scene.change('late', addRow));
+  await dropDuring(scene, 'last', () => scene.drop(SHOP));
+  await scene.create(SHOP);
+  await scene.undrop(await scene.drop('orphan'));
+}
+
+/** Three volumes have had one name. One is erased while a node is away, and the others stay. */
+export async function eraseWhileAway(scene: LineScene): Promise<void> {
+  const { cluster, draw, world } = scene;
+  await scene.createWith(SHOP, []);
+  const first = await scene.drop(SHOP);
+  await scene.createWith(SHOP, PHOTOS);
+  const { id } = await scene.drop(SHOP);
+  await scene.createWith(SHOP, []);
+  const third = await scene.drop(SHOP);
+  await scene.undrop(first);
+  await world.sleep(3 * SETTLE_MS);
+  for (const one of cluster.members) scene.leaveAboveLine(one, AMPLE_BYTES);
+  const gainOf = ({ disk }: Machine): number => disk.freeBytes - LINE_BYTES - AMPLE_BYTES;
+  const away = scene.inject(draw.pick(['kill', 'power']), draw.pick(cluster.members), SETTLE_MS);
+  await world.sleep(5000);
+  await scene.get('erase', ({ management }) => management.erase({ volume: SHOP, id }));
+  await away;
+  await world.sleep(SETTLE_MS);
+  for (const one of cluster.members)
+    scene.expect(gainOf(one) > 1_000_000, `${one.id} has gained only ${gainOf(one)} bytes`);
+  await scene.expectDropped(SHOP);
+  await scene.undropAs(third, 'third');
+  const at = await scene.moment();
+  await scene.get('erase', ({ management }) => management.erase({ volume: SHOP, id: null }));
+  await scene.expectDropped('');
+  await scene.expectPast(scene.first, at);
+  await scene.compare(SHOP);
+}
+
+/** Something happens after a drop has looked at a fork. The fork must be able to come back. */
+async function dropDuring(
+  scene: LineScene,
+  volume: string,
+  act: () => Promise<unknown>,
+): Promise<void> {
+  const taken = Promise.withResolvers<void>();
+  const acted = Promise.withResolvers<void>();
+  using _late = intercept(
+    VolumeSnapshots.prototype,
+    'take',
+    (take) =>
+      async function (this: VolumeSnapshots, ...what) {
+        const snapshot = await take.apply(this, what);
+        taken.resolve();
+        await acted.promise;
+        return snapshot;
+      },
+  );
+  const dropping = scene.dropNow(volume);
+  await taken.promise;
+  await act();
+  acted.resolve();
+  const { id } = await dropping;
+  scene.expect(id !== null, `${volume} had data of its own, and keeps no undo`);
+  await scene.undrop({ volume, id: Number(id), life: scene.lifeOf(volume) });
+}

@@ -1,0 +1,31 @@
+/** The stories of nodes that share their disks with other programs. */
+
+import { drawQuiet, voters } from '../draw-plan.ts';
+import { Faults } from '../faults.ts';
+import { type Story, variant } from '../story.ts';
+import { setUp } from '../work.ts';
+import { LINE_BYTES, LineScene } from './scene.ts';
+import { dropForks, eraseWhileAway, giveWayInOrder, workBelowLine } from './scripts.ts';
+
+/** Each follows a script. */
+export const KEEP_FREE_STORIES: readonly Story[] = [
+  storyOf('keep-free/order', giveWayInOrder),
+  storyOf('keep-free/below', workBelowLine),
+  storyOf('keep-free/forks', dropForks),
+  storyOf('keep-free/erase', eraseWhileAway),
+];
+
+function storyOf(name: string, tell: (scene: LineScene) => Promise<void>): Story {
+  const script: Story['script'] = async (cluster, states) => {
+    await setUp(cluster);
+    await tell(new LineScene(cluster, states, new Faults(cluster)));
+  };
+  return variant({ plan: drawQuiet, script }, name, {
+    roles: voters(3),
+    volume: { journalModes: [], handlesFiles: false },
+    isScripted: true,
+    skipsViews: true,
+    trailingBytes: 0,
+    keepFreeBytes: LINE_BYTES,
+  });
+}
