@@ -22,7 +22,7 @@ import { run } from '../../test/fault/isolated.ts';
 import { createVolumes, untilReady, volumeCommand } from '../../test/volume/attached-machines.ts';
 import { logs } from '../../test/volume/volume-test.ts';
 import { median } from '../statistics.ts';
-import { cpuOf, isolate, mountProcessOf, sum, untilQuiet } from './processes.ts';
+import { cpuOf, isolate, mountProcessOf, signalAll, sum, untilQuiet } from './processes.ts';
 
 const NODES = [0, 1, 2];
 const FEW = 5;
@@ -176,15 +176,6 @@ async function failOver(
   await stopAll([...standbys.values()]);
   await reboot(holder);
   return tookMs;
-}
-
-function signalAll(pids: ReadonlySet<number>, signal: NodeJS.Signals): void {
-  for (const pid of pids)
-    try {
-      process.kill(pid, signal);
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
-    }
 }
 
 async function reboot(at: number): Promise<void> {

@@ -87,6 +87,16 @@ export function mountProcessOf(node: number): number {
   return must(childrenOf(node).find(isMount), () => 'The node has no mount');
 }
 
+/** Signals those of the processes that still exist. */
+export function signalAll(pids: ReadonlySet<number>, signal: NodeJS.Signals): void {
+  for (const pid of pids)
+    try {
+      process.kill(pid, signal);
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
+    }
+}
+
 /** Adds numbers up. */
 export function sum(values: readonly number[]): number {
   return values.reduce((total, value) => total + value, 0);
