@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { build, type Plugin } from 'rolldown';
+import { build, type BuildOptions, type Plugin } from 'rolldown';
 
 import { PROGRAMS } from '../src/base/system/package-files.ts';
 import { ROOT } from './root.ts';
@@ -36,6 +36,16 @@ const COMMON_CHUNKS = [
 ];
 
 /**
+ * These start once for each volume in a failover. As one file without unused code, each loads in
+ * about half the time.
+ */
+const SELF_CONTAINED: ReadonlySet<string> = new Set<keyof typeof PROGRAMS>([
+  'run/mount',
+  'run/sweeper',
+  'workers/volume',
+]);
+
+/**
  * Writes the package's JavaScript to `directory`. Modules that are always loaded together are
  * merged into one file, because loading hundreds of small files slows the start of every process
  * and worker thread. Dependencies are not bundled.
@@ -48,9 +58,8 @@ export async function bundle(directory = 'dist'): Promise<void> {
     ({ source }) => /^src\/(.*)\.ts$/.exec(source)?.[1] ?? [],
   );
   const entries = [...exported.map((name) => [name, name] as const), ...Object.entries(PROGRAMS)];
-  await build({
+  const options = {
     cwd: ROOT,
-    input: Object.fromEntries(entries.map(([name, source]) => [name, `./src/${source}.ts`])),
     platform: 'neutral',
     plugins: [LEAN_HTTP],
     external: [/^node:(?!http$)/, ...packages.map((name) => new RegExp(`^${name}(?:/|$)`))],
@@ -60,11 +69,18 @@ export async function bundle(directory = 'dist'): Promise<void> {
     output: {
       dir: directory,
       chunkFileNames: 'chunks/[name].js',
-      codeSplitting: { groups: COMMON_CHUNKS },
       sourcemap: true,
       // Stack traces need only the positions. The sources would be a sixth of an installation.
       sourcemapExcludeSources: true,
       comments: false,
     },
+  } satisfies BuildOptions;
+  const inputs = entries.map(([name, source]) => [name, `./src/${source}.ts`] as const);
+  await build({
+    ...options,
+    input: Object.fromEntries(inputs.filter(([name]) => !SELF_CONTAINED.has(name))),
+    output: { ...options.output, codeSplitting: { groups: COMMON_CHUNKS } },
   });
+  for (const [name, file] of inputs)
+    if (SELF_CONTAINED.has(name)) await build({ ...options, input: { [name]: file } });
 }
