@@ -69,7 +69,7 @@ test('a lease is found while /proc/PID/fdinfo waits for the mount', async () => 
   await using machines = await Machines.make(1);
   await addUser(machines);
   await using _node = await startNode(machines, '');
-  // The thread that reads /proc starts meanwhile.
+  // The flusher starts meanwhile.
   assert.equal(await ask(`os.read(create('first'), 1)`), 'done');
   await untilIdle(`['first']`);
   const read = `file = create('events'); lease(file); read_in_epoll(file)`;

@@ -20,7 +20,6 @@ export const PROGRAMS = {
   'run/sweeper': 'process/sweeper',
   'sdk/better-sqlite3/index': 'sdk/better-sqlite3/index',
   'sdk/node-sqlite/index': 'sdk/node-sqlite/index',
-  'workers/descriptors': 'volume/fuse/descriptor-worker',
   'workers/directory': 'cluster/objects/directory-worker',
   'workers/functions': 'sqlite/functions/declaring',
   'workers/node': 'cli/drivers/node-thread',

@@ -14,6 +14,7 @@ import type { Mappings } from '../core/mappings.ts';
 import type { ThreadId } from '../core/open-files.ts';
 import { type Attributes, type InodeNumber, ROOT } from '../core/protocol.ts';
 import type { Volume } from '../core/volume.ts';
+import type { DescriptorLink } from './descriptor-reads.ts';
 import { type FuseReply, type FuseRequest, OPENED } from './messages.ts';
 import { OPCODE } from './opcodes.ts';
 import { WriteLeases } from './write-leases.ts';
@@ -30,6 +31,7 @@ export interface FlushDirectoryParts {
   readonly volume: Volume;
   readonly mappings: Mappings;
   readonly reply: FuseReply;
+  readonly descriptors: DescriptorLink;
   readonly onRound: (round: FlushedRound) => void;
 }
 
@@ -55,7 +57,7 @@ const OWNER_READS = 0o400;
 /** Answers the flusher's requests, which change nothing and never wait. */
 export class FlushDirectory {
   readonly #parts: FlushDirectoryParts;
-  readonly #leases = new WriteLeases();
+  readonly #leases: WriteLeases;
   #flusher: ThreadId | null = null;
   #flushed: InodeNumber[] = [];
   #leased: InodeNumber[] = [];
@@ -66,6 +68,7 @@ export class FlushDirectory {
 
   constructor(parts: FlushDirectoryParts) {
     this.#parts = parts;
+    this.#leases = new WriteLeases(parts.descriptors);
   }
 
   /** Whether the flusher has found the directory, and so needs the root's lock no more. */

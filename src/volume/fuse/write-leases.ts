@@ -12,7 +12,7 @@ import { type DescriptorInfo, leasedInodes } from '../../process/processes.ts';
 import type { HandleUsers } from '../core/mappings.ts';
 import type { ThreadId } from '../core/open-files.ts';
 import type { InodeNumber } from '../core/protocol.ts';
-import { DescriptorThread } from './descriptor-thread.ts';
+import { type DescriptorLink, readDescriptors } from './descriptor-reads.ts';
 
 /** Descriptors by their inode number. A number may be of another mount. */
 type DescriptorInfos = ReadonlyMap<InodeNumber, readonly DescriptorInfo[]>;
@@ -34,7 +34,7 @@ interface WatchedHandle {
 
 /** The write leases on the files of one mount. */
 export class WriteLeases {
-  readonly #descriptors = new DescriptorThread();
+  readonly #descriptors: DescriptorLink;
   readonly #handles = new WeakMap<HandleUsers, WatchedHandle>();
   readonly #used = new WeakSet<HandleUsers>();
   /** The searches of this round of the flusher. */
@@ -42,6 +42,10 @@ export class WriteLeases {
   /** From this time on, the searches so far are within their share. */
   #paidAt = 0;
   #hasSeenLease = false;
+
+  constructor(descriptors: DescriptorLink) {
+    this.#descriptors = descriptors;
+  }
 
   /** Whether the users of a file's handle have a write lease on it, or are likely to take one. */
   mayCover(ino: InodeNumber, users: HandleUsers): boolean {
@@ -83,7 +87,7 @@ export class WriteLeases {
 
   #isLeased(ino: InodeNumber, { paths }: WatchedHandle): boolean {
     if (paths?.length === 0) return false;
-    const infos = paths === null ? null : this.#descriptors.read(paths);
+    const infos = paths === null ? null : readDescriptors(this.#descriptors, paths);
     if (infos === null) return leasedInodes().includes(ino);
     return infos.some((info) => info.hasWriteLease && info.ino === ino);
   }
@@ -102,7 +106,7 @@ export class WriteLeases {
     const earlier = this.#searched.get(thread);
     if (earlier !== undefined) return earlier;
     const beganAt = performance.now();
-    const all = this.#descriptors.read(thread);
+    const all = readDescriptors(this.#descriptors, thread);
     this.#paidAt = Math.max(this.#paidAt, beganAt) + (performance.now() - beganAt) / SEARCH.share;
     if (all === null) return null;
     const infos = Map.groupBy(all, ({ ino }) => ino);

@@ -16,6 +16,7 @@ import type { JobAccess } from '../../process/entrance.ts';
 import { AwaitedCountFile } from '../fuse/awaited-counts.ts';
 import {
   countsMessages,
+  DESCRIPTOR_READS_MAX,
   descriptorsOf,
   type MountedVolume,
   type MountTask,
@@ -76,7 +77,7 @@ export class Mount {
     this.#child = spawn(program, rest, {
       cwd: '/',
       detached: true,
-      env: { ...process.env, ...SYSTEM_ENVIRONMENT, ...LEAN_RUNTIME },
+      env: { ...process.env, ...SYSTEM_ENVIRONMENT, ...LEAN_RUNTIME, ...threadPoolOf(plan) },
       stdio: [...stdio, runtimeDescriptor()],
     });
     countMount(this.#child, plan.scratchBytes * plan.volumes.length);
@@ -237,6 +238,11 @@ export class Mount {
   #socket(descriptor: number): Socket {
     return must(this.#child.stdio[descriptor], () => `No socket ${descriptor}`) as Socket;
   }
+}
+
+/** Each volume can block its reads of /proc and one write to the node. One thread stays free. */
+function threadPoolOf({ volumes }: MountTask): NodeJS.ProcessEnv {
+  return { UV_THREADPOOL_SIZE: String(volumes.length * (DESCRIPTOR_READS_MAX + 1) + 1) };
 }
 
 function storeNamed(stores: readonly VolumeStore[], volume: string): VolumeStore {
