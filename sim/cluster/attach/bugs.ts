@@ -80,6 +80,32 @@ export const ATTACH_BUGS: Readonly<Record<string, Bug>> = {
     story: 'attach/sets/unfinished',
     edits: [[REFUSALS, 'new VolumeUnfinished(', 'new QuorliteError(']],
   },
+  'attach: turns: all volumes start at once': {
+    story: 'attach/turns/failover',
+    edits: [[ATTACHMENTS, 'turns === null ?', 'true ?']],
+  },
+  'attach: turns: a stuck start keeps its turn': {
+    story: 'attach/turns/failover',
+    edits: [
+      ['volume/service/tenures/start-turns.ts', 'after(TURN_MS, end)', 'after(TURN_MS, () => {})'],
+    ],
+  },
+  'attach: turns: a drained node overtakes a busy one': {
+    story: 'attach/turns/failover',
+    edits: [['volume/service/tenures/others-first.ts', 'one.term > newestTenure', 'false']],
+  },
+  'attach: turns: an ended claim keeps its turn': {
+    story: 'attach/turns/changes',
+    edits: [[ATTACHMENTS, 'scope.onStop(endTurn);', '']],
+  },
+  'attach: turns: an overtaken request keeps its turn': {
+    story: 'attach/turns/changes',
+    edits: [[ATTACHMENTS, 'endTurn();', '']],
+  },
+  'attach: turns: a drain during the wait is ignored': {
+    story: 'attach/turns/changes',
+    edits: [[ATTACHMENTS, 'this.#isReluctant && !wasReluctant', 'false']],
+  },
   'attach: each volume counts its own terms': {
     story: 'attach/passing',
     edits: [

@@ -47,6 +47,7 @@ async function call(scene: AttachScene, volume: string, draw: Draw): Promise<voi
     const answer = await scene.attach(draw.pick(scene.hosts), volume, {
       wait: draw.percent(50),
       force: draw.percent(15),
+      takesTurn: true,
       patienceMs: draw.percent(25) ? draw.below(30) : 20_000,
     });
     if (answer.kind === 'done') await use(scene, answer.value, draw);

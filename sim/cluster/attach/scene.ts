@@ -1,9 +1,12 @@
 import type { Supervision } from '../../../src/application/supervisor/supervisor.ts';
 import { must } from '../../../src/base/pure/assert.ts';
 import { QuorliteError } from '../../../src/base/pure/errors.ts';
+import { silentLogger } from '../../../src/base/pure/logger.ts';
+import { Scope } from '../../../src/base/system/scope.ts';
 import { whenAborted } from '../../../src/base/system/waiting.ts';
 import type { AssembledNode } from '../../../src/node/assemble.ts';
 import type { AttachOptions } from '../../../src/volume/service/tenures/attachments.ts';
+import { StartTurns } from '../../../src/volume/service/tenures/start-turns.ts';
 import type { Volumes } from '../../../src/volume/service/volumes.ts';
 import type { VolumeStore } from '../../../src/volume/store/store.ts';
 import type { Answer } from '../cluster.ts';
@@ -14,7 +17,10 @@ import { Holder, type HolderParts } from './holder.ts';
 import { AttachModel, CUT_OFF_MS } from './model.ts';
 
 /** How a caller attaches. After `patienceMs` it goes away, with the code `timeout`. */
-export type Wish = Pick<AttachOptions, 'wait' | 'force'> & { readonly patienceMs?: number };
+export type Wish = Pick<AttachOptions, 'wait' | 'force'> & {
+  readonly patienceMs?: number;
+  readonly takesTurn?: boolean;
+};
 
 /** How long the cluster may take for anything, once the faults have ended. */
 export const SOON_MS = 90_000;
@@ -25,6 +31,7 @@ export class AttachScene extends ScriptSteps implements Disposable {
   /** The node that gets the operator's requests, or null for any. */
   operatorAt: Machine | null = null;
   readonly #holders: Holder[] = [];
+  readonly #turns = new WeakMap<AssembledNode, StartTurns>();
 
   /** The members that have data. */
   get hosts(): Machine[] {
@@ -97,7 +104,8 @@ export class AttachScene extends ScriptSteps implements Disposable {
       const caller = new AbortController();
       const leave = (): void => caller.abort(new QuorliteError('timeout', 'the caller has gone'));
       node.clock.after(wish.patienceMs ?? SOON_MS, leave);
-      const options = { ...wish, signal: caller.signal, cutOffMs: this.#cutOffMs };
+      const turns = wish.takesTurn === true ? this.#turnsOf(node) : null;
+      const options = { ...wish, turns, signal: caller.signal, cutOffMs: this.#cutOffMs };
       const attachment = await attachments.attachAll(volumes, options);
       const stores = attachment.volumes.map(({ store }) => store);
       return this.#add(stores, { ...attachment, machine, node }, after);
@@ -162,6 +170,16 @@ export class AttachScene extends ScriptSteps implements Disposable {
 
   get #cutOffMs(): number | null {
     return this.world.plan.electionTimeoutMs === undefined ? CUT_OFF_MS : null;
+  }
+
+  /** Each node has one core, which is always busy. */
+  #turnsOf(node: AssembledNode): StartTurns {
+    const { clock } = node;
+    const scope = new Scope({ clock, logger: silentLogger });
+    const cores = { count: 1, busyMs: () => clock.now() };
+    const turns = this.#turns.get(node) ?? new StartTurns(scope, cores);
+    this.#turns.set(node, turns);
+    return turns;
   }
 
   #add(

@@ -42,6 +42,7 @@ import {
 } from './scripts.ts';
 import { awaitCreation, competeForSets, moveTogether, restoreTogether } from './sets.ts';
 import { pauseHolders, pauseLeader, replaceHolders, resetConnections } from './silences.ts';
+import { changeBeforeTurn, failOverInTurns } from './turns.ts';
 import { deployAtRandom, guardVersions } from './versions.ts';
 
 const SCRIPTED: Partial<Plan> = {
@@ -72,6 +73,8 @@ export const ATTACH_STORIES: readonly Story[] = [
     (draw) => draw.pick([{}, WITNESSED]),
   ),
   storyOf('attach/thirty', (scene) => failOver(scene, 30), { skipsViews: true }),
+  storyOf('attach/turns/failover', failOverInTurns, { skipsViews: true }),
+  storyOf('attach/turns/changes', changeBeforeTurn, { skipsViews: true }),
   storyOf('attach/cut-off', cutOff),
   storyOf('attach/pauses', pauseHolders, mixedRoles, USUAL_TIMEOUT),
   storyOf('attach/long-pauses', pauseHolders, mixedRoles, LONG_TIMEOUT),

@@ -13,11 +13,11 @@ import { abortable } from '../../base/system/abortable.ts';
 import { isOperational, isTransient } from '../../base/system/failures.ts';
 import { sleep, withTimeout } from '../../base/system/waiting.ts';
 import { holdingOfSubject } from '../../cluster/catalog/holdings.ts';
-import type { Catalog } from '../../cluster/catalog/records.ts';
 import { storeAppVersion } from '../../cluster/catalog/volume-versions.ts';
 import { type Parts, STEP_MS } from '../../cluster/control/parts.ts';
 import { awaitSettingsFormat } from '../../volume/service/manage/settings-format.ts';
 import { appVersionOf } from '../../volume/service/tenures/app-version.ts';
+import { awaitOtherClaims } from '../../volume/service/tenures/others-first.ts';
 
 /** Volumes that this node holds for a command. */
 export interface TakenVolumes {
@@ -94,14 +94,13 @@ export class Admission {
 
   /** Admits no command on `volumes` until they are `freed`, and others have had their turn. */
   async letOthersGoFirst(volumes: readonly string[], freed: Promise<unknown>): Promise<void> {
-    const { agent, node } = this.#parts;
-    const haveMoved = (catalog: Catalog): boolean =>
-      volumes.every((volume) => (holdingOfSubject(catalog, volume).node ?? node.id) !== node.id);
+    const { node, scope } = this.#parts;
+    const offer = { volumes, patienceMs: extendedMs(TURN_MS, node), signal: scope.signal };
     const move = [...volumes];
     this.#yielded.add(move);
     await freed;
     if (node.members.some(({ id, role }) => id !== node.id && role !== 'witness'))
-      await agent.until(haveMoved, extendedMs(TURN_MS, node));
+      await awaitOtherClaims(this.#parts, offer);
     this.#yielded.delete(move);
   }
 

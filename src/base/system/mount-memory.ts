@@ -11,6 +11,8 @@ const SCRATCH_BYTES_MAX = 16_777_216;
 /** The memory that each process may use for scratch files, by its id. */
 const mounts = new Map<number, number>();
 
+let latestMountAt = -Infinity;
+
 /**
  * Returns how much of their scratch files the volumes of a new process may each keep in memory.
  * The process gets a quarter of what is left, so any number of them stays within the limit.
@@ -25,7 +27,13 @@ export function countMount(child: ChildProcess, scratchBytes: number): void {
   const { pid } = child;
   if (pid === undefined) return;
   mounts.set(pid, scratchBytes);
+  latestMountAt = performance.now();
   child.once('exit', () => mounts.delete(pid));
+}
+
+/** Whether a process has started within the last `ms`. */
+export function hasMountedWithin(ms: number): boolean {
+  return performance.now() - latestMountAt < ms;
 }
 
 /** Measures all mount processes. They share the pages of the program with the node. */

@@ -9,6 +9,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { trimAllocator } from '../../base/system/allocator.ts';
 import { collectGarbage } from '../../base/system/garbage.ts';
 import { SYSTEM_ENVIRONMENT } from '../../base/system/system-programs.ts';
+import { isVolumeMount } from '../../process/mount-sources.ts';
 import { readMountTable } from '../../process/mount-table.ts';
 import type { SharedFigures } from './shared-figures.ts';
 
@@ -16,7 +17,13 @@ import type { SharedFigures } from './shared-figures.ts';
  * How long a mount must be quiet before its first collection, and before later ones. A collection
  * also discards compiled code, which an application with short pauses would need again each time.
  */
-const QUIET_MS = { first: 4000, later: 30_000 };
+const QUIET_MS = { first: 10_000, later: 30_000 };
+
+/**
+ * While new mounts appear on the machine, as in a failover, they need the cores. A collection waits
+ * for at most so many quiet times, because a job may mount a volume again and again.
+ */
+const POSTPONEMENTS_MAX = 6;
 
 /** The time between a collection and the return of what it has freed. */
 const TRIM_DELAY_MS = 4000;
@@ -37,15 +44,23 @@ const WAKING_FLAGS = [['--cached=never', '-c', '%Y'], ['-f']];
 export async function trimWhenQuiet(figures: SharedFigures, source: string): Promise<never> {
   let trimmedBytes = 0;
   let quietMs = QUIET_MS.first;
+  let postponements = 0;
   for (;;) {
     const { calls } = figures;
+    const mountsBefore = volumeMounts();
     await delay(quietMs);
     const rate = ((figures.calls - calls) >>> 0) / (quietMs / 1000);
     const growthBytes = process.memoryUsage.rss() - trimmedBytes;
     const isWorthwhile = WORTHWHILE.some(
       (one) => rate <= one.callsPerSecondMax && growthBytes > one.growthBytesMin,
     );
+    const mayPostpone = isWorthwhile && postponements < POSTPONEMENTS_MAX;
+    if (mayPostpone && !volumeMounts().isSubsetOf(mountsBefore)) {
+      postponements++;
+      continue;
+    }
     if (isWorthwhile) {
+      postponements = 0;
       figures.askForCollection();
       await wakeKernelThread(source);
       collectGarbage('last-resort');
@@ -56,6 +71,11 @@ export async function trimWhenQuiet(figures: SharedFigures, source: string): Pro
     }
     await figures.callAfter(calls);
   }
+}
+
+function volumeMounts(): Set<string> {
+  const mounts = readMountTable('self').filter(isVolumeMount);
+  return new Set(mounts.map(({ source }) => source));
 }
 
 /**

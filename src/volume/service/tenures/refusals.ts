@@ -33,7 +33,7 @@ export function checkNode(parts: VolumeParts, attempt: string): void {
     throw refusal(attempt, `node ${node.id} is a witness, and has no data. Use another node`);
   if (isLeaving(parts))
     throw refusal(attempt, `node ${node.id} is leaving the cluster. Use another node`);
-  const problem = hasHangingDisk(parts) ? 'the disk of this node hangs' : node.missingCopies();
+  const problem = temporaryObstacleOf(parts);
   if (problem !== null) throw new QuorliteError('not-ready', `Cannot ${attempt}: ${problem}`);
 }
 
@@ -54,6 +54,12 @@ export function checkAttachable(parts: VolumeParts, volume: string, isCreating: 
       'invalid-request',
       `Cannot ${attempt}: its creation has not finished. Wait for it, or create the volume again`,
     );
+}
+
+/** Returns why this node cannot hold volumes for now, or null. */
+export function temporaryObstacleOf(parts: VolumeParts): string | null {
+  const { node } = parts;
+  return hasHangingDisk(parts) ? 'the disk of this node hangs' : node.missingCopies();
 }
 
 /** Whether this node is being removed from the cluster. */
