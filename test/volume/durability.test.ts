@@ -163,3 +163,24 @@ test('run loses nothing if it stops right after an umount', async () => {
   await nextStart(machines);
   assert.equal(await sh(machines.path(0), 'cat a/* b/* | wc -c'), '400');
 });
+
+test('a holder that is cut off with unsaved changes stores a loss, which outlasts it', async () => {
+  await using machines = await Machines.make(2);
+  const node = machines.start(0, [], null);
+  machines.start(1, [], null);
+  await createVolumes(machines, ['busy', 'idle'], { durability: 'fsync' });
+  const mount = ['mount', '--volume=busy', '--volume=idle', '--cut-off=3s', '--', 'sh', '-c'];
+  const script = 'exec 3> busy/log; echo started; while echo >&3; do sleep 0.05; done';
+  await using writer = volumeCommand(machines, 0, [...mount, script]);
+  await writer.prints(/started/);
+  await machines.kill(1);
+  await logs(node, /Unmounted a volume/);
+  await machines.kill(0);
+  for (const at of [0, 1]) machines.start(at, [], null);
+  await untilReady(machines, 1);
+  const status = await until('the loss', async () => {
+    const text = await (await fetch(`${machines.url(1)}/status`)).text();
+    return text.includes('busy may have lost') ? text : null;
+  });
+  assert.doesNotMatch(status, /idle may have lost/);
+});

@@ -142,6 +142,13 @@ export class Mount {
     return waits.length === 0 ? null : Promise.all(waits);
   }
 
+  /** With `countsMessages`, the volumes on which a call has returned that no majority has yet. */
+  get unsavedVolumes(): string[] {
+    return [...this.#counters]
+      .filter(([{ store }, counter]) => !store.durableCount.has(counter.read()))
+      .map(([{ store }]) => store.name);
+  }
+
   /** Resolves when the stores have taken the ctimes of all calls that have returned. */
   async receiveCtimes(): Promise<void> {
     for (const volume of this.#plan.volumes) {

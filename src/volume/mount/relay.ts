@@ -102,6 +102,10 @@ export class MountRelay {
     return reached && store.activity.timeAnswer(count, reached);
   }
 
+  get store(): VolumeStore {
+    return this.#parts.store;
+  }
+
   async #reachWithStores(count: number): Promise<void> {
     const { durableCount } = this.#parts.store;
     const flushed = durableCount.whenTaken(count).then(() => this.#flushes.flush('answer'));

@@ -7,6 +7,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { messageOf } from '../../base/pure/errors.ts';
 import { loggerOfWarnings } from '../../base/pure/logger.ts';
 import { ManualClock } from '../../base/pure/manual-clock.ts';
+import { problemsOf, withProblems } from '../../base/pure/problems/list.ts';
 import { Scope } from '../../base/system/scope.ts';
 import { plainSite } from '../../process/command.ts';
 import { parseMountTable } from '../../process/mount-table.ts';
@@ -41,7 +42,10 @@ const PLAN: MountOptions = {
 class Machine implements MountSystem {
   readonly clock = new ManualClock();
   readonly warnings: string[] = [];
-  readonly logger = loggerOfWarnings((text) => void this.warnings.push(text));
+  readonly logger = withProblems(
+    loggerOfWarnings((text) => void this.warnings.push(text)),
+    this.clock,
+  );
   readonly failure = new AbortController();
   readonly disconnection = new AbortController();
   readonly withdrawal = new AbortController();
@@ -90,6 +94,7 @@ class Machine implements MountSystem {
       disconnected: this.disconnection.signal,
       site: plainSite(PLAN.mark, null),
       access: { kind: 'machine', paths: [] },
+      unsavedVolumes: ['b'],
       serve: () => Promise.try(this.onServe),
       receiveCtimes: () => Promise.resolve(),
       durable: () => this.#step('durable'),
@@ -325,3 +330,31 @@ test('drain() warns once of lost changes, however many users ask', async () => {
   assert.equal(machine.warnings.length, 1);
   await mount.close();
 });
+
+const FSYNC = PLAN.volumes.map((volume) => ({
+  ...volume,
+  settings: { ...volume.settings, durability: 'fsync' as const },
+}));
+
+for (const [name, plan, drain, lost] of [
+  ['fsync and a late drain', { volumes: FSYNC }, 'late', ['b']],
+  ['fsync and no drain', { volumes: FSYNC }, 'none', ['b']],
+  ['fsync and a drain', { volumes: FSYNC }, 'in time', []],
+  ['the gate', { volumes: FSYNC, isGated: true }, 'late', []],
+  ['strict volumes', {}, 'late', []],
+] as const)
+  test(`TenureMount stores ${lost.length} losses with ${name}`, async () => {
+    const machine = new Machine();
+    const mount = await machine.open(plan);
+    if (drain === 'late') machine.hold('durable');
+    const drained = drain === 'none' ? null : mount.drainLast();
+    await nextTurn();
+    machine.clock.advance(30_000);
+    await drained;
+    await mount.close();
+    const problems = problemsOf(machine.logger).current();
+    assert.deepEqual(
+      problems.map(({ subject }) => subject),
+      lost,
+    );
+  });

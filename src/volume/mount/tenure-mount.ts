@@ -13,13 +13,14 @@ import { addAbortListener } from 'node:events';
 import fs from 'node:fs';
 
 import { messageOf } from '../../base/pure/errors.ts';
+import { problemsOf } from '../../base/pure/problems/list.ts';
 import { abortable } from '../../base/system/abortable.ts';
 import { markHandled } from '../../base/system/failures.ts';
 import { Scope, type ScopePorts } from '../../base/system/scope.ts';
 import { Serial } from '../../base/system/serial.ts';
 import { whenAborted, within } from '../../base/system/waiting.ts';
 import { type MountEntry, readMountTable } from '../../process/mount-table.ts';
-import { returnsEarly } from '../fuse/channel.ts';
+import { returnsEarly, waitRuleOf } from '../fuse/channel.ts';
 import type { VolumeStore } from '../store/store.ts';
 import type { LocalFiles } from './local/local-files.ts';
 import { Mount, type MountOptions } from './mount.ts';
@@ -82,6 +83,8 @@ export class TenureMount {
   readonly #folders: Set<string>;
   readonly #folderChanges = new Serial();
   #hasReportedLoss = false;
+  /** Whether the last drain has succeeded. The calls after it are those of a strict volume. */
+  #isDrained = false;
   /** Whether the stores stay open after `ended`, for the drain that follows an `umount`. */
   #drainsAtEnd = false;
   #users: Promise<MountUsers> | null = null;
@@ -196,6 +199,7 @@ export class TenureMount {
     for (const store of this.#options.stores) store.waits.becomeStrict();
     const wasLive = !this.#scope.isStopped;
     const isInTime = await this.drain();
+    this.#isDrained ||= isInTime && !this.ended.aborted;
     if (!isInTime) this.#reportLoss(TOO_LATE);
     else if (!this.ended.aborted) this.#options.localFiles.onDrained(this.#options);
     else if (wasLive && !this.#drainsAtEnd) this.#reportLoss(this.ended.reason);
@@ -233,6 +237,7 @@ export class TenureMount {
     const saved = Promise.allSettled([abortable(() => this.#save(), failed)]);
     const outcome = await within(this.#scope.clock, LONG_DRAIN_MS, saved);
     if (outcome === undefined || failed.aborted) this.#reportLoss(failed.reason ?? TOO_LATE);
+    else this.#isDrained = true;
     this.#closeStores();
   }
 
@@ -248,6 +253,19 @@ export class TenureMount {
     this.#scope.logger.warn?.(text, { volumes, reason: messageOf(reason) });
   }
 
+  /** With `fsync`, the calls that have returned include commits, which a client may rely on. */
+  #storeLosses(): void {
+    const { plan } = this.#options;
+    const unsaved = this.#mount.unsavedVolumes;
+    const fields = { reason: messageOf(this.ended.reason) };
+    const problems = problemsOf(this.#scope.logger);
+    for (const volume of plan.volumes) {
+      if (waitRuleOf(plan, volume) !== 'fsync' || !unsaved.includes(volume.name)) continue;
+      const message = `The volume ${volume.name} may have lost its last unsynced changes`;
+      problems.raise({ kind: 'unsynced-changes-lost', subject: volume.name, message, fields });
+    }
+  }
+
   async #save(): Promise<void> {
     await this.durable()?.catch((error: unknown) => this.#reportLoss(error));
     await Promise.allSettled([this.#mount.receiveCtimes()]);
@@ -261,6 +279,7 @@ export class TenureMount {
     if (this.#drainsAtEnd) await this.#drainAtEnd();
     // A process in a call that waits survives SIGKILL for as long as its mount does.
     this.#mount.abort();
+    if (!this.#isDrained) this.#storeLosses();
     // Until then, the sweeper also reads the scratch files and the machine's mounts.
     await killed;
     this.#mount.release();

@@ -55,8 +55,12 @@ export class DurableCount<S> {
    * and rejects if the store ends first. Later shipments are neither awaited nor hurried.
    */
   reach(count: number): Promise<void> | null {
-    const isDurable = count <= this.#taken && this.#lastPendingOf(count) === null;
-    return isDurable ? null : this.#wait(count);
+    return this.has(count) ? null : this.#wait(count);
+  }
+
+  /** Whether a majority is known to have `count` messages. */
+  has(count: number): boolean {
+    return count <= this.#taken && this.#lastPendingOf(count) === null;
   }
 
   /** Resolves when the store has taken `count` messages, and rejects if it ends first. */

@@ -25,6 +25,14 @@ export const LOSS_PROBLEMS = {
     ends: { by: 'dismissal' },
     page: 'http.md',
   },
+  'unsynced-changes-lost': {
+    level: 'warning',
+    check: 'volume',
+    title: 'A mount with --durability fsync has ended before a majority confirmed its last changes',
+    remedy: "Check the application's last writes before that time. All that it has synced is safe",
+    ends: { by: 'dismissal' },
+    page: 'volumes.md',
+  },
   'initial-data-missing': {
     level: 'warning',
     check: 'restore',
