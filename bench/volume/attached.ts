@@ -32,7 +32,7 @@ const DEATHS = ['killed', 'silent'] as const;
 type Holders = ReadonlyMap<string, Program>;
 
 /** Processes give their memory back, and databases fall asleep, within this time. */
-const SETTLE_MS = 20_000;
+const SETTLE_MS = 70_000;
 
 /** Prints when it has the mount, adds a row and a file, and prints the number of rows. */
 const APPLICATION = `echo mounted; cd "$0"; head -c 100000 /dev/urandom > upload

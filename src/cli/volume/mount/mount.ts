@@ -3,6 +3,7 @@ import { setTimeout } from 'node:timers/promises';
 import { isatty } from 'node:tty';
 
 import { type LogFields, silentLogger } from '../../../base/pure/logger.ts';
+import { collectGarbage } from '../../../base/system/garbage.ts';
 import { Command, plainSite } from '../../../process/command.ts';
 import {
   type MountNews,
@@ -28,6 +29,12 @@ const RETRY_MS = 500;
 /** A node settles its clients within two seconds. One that hangs must not delay a stop for long. */
 const SETTLE_MS = 5000;
 
+/**
+ * A quarter of this process's memory is garbage from its start, which V8 would keep for ever. The
+ * collection waits until the volumes of a machine that has booted are up.
+ */
+const COLLECT_AFTER_MS = 60_000;
+
 const PASSED_ON = ['SIGHUP', 'SIGUSR1', 'SIGUSR2'] as const;
 
 /** `quorlite volume mount`: resolves with the exit code. */
@@ -49,6 +56,7 @@ export async function mountVolume(
   };
   // A reload of the unit reaches a standby too.
   for (const name of PASSED_ON) if (name !== 'SIGHUP' || !hasTerminal()) process.on(name, () => {});
+  void setTimeout(COLLECT_AFTER_MS, null, { ref: false }).then(() => collectGarbage('last-resort'));
   for (;;) {
     using node = await MountLink.open(line.data, order);
     const entrance = node && (await awaitMount(node, tell));
