@@ -18,7 +18,7 @@ import { type DescriptorLink, readDescriptors } from './descriptor-reads.ts';
 type DescriptorInfos = ReadonlyMap<InodeNumber, readonly DescriptorInfo[]>;
 
 /** A server may have many sockets and ever new files. Searches get this share of the time. */
-const SEARCH = { share: 0.01, burstMs: 200 };
+const SEARCH = { share: 0.04, burstMs: 800 };
 
 /** Programs take a lease right after their `open`. A handle counts as new for this long. */
 const NEW_MS = 1000;
