@@ -228,6 +228,16 @@ test('a new volume does not get the excluded files of a dropped one with its nam
   assert.equal(await sh(machines.path(0), 'ls data'), '');
 });
 
+test('dropped volumes without excluded files leave no folders on the node', async () => {
+  await using machines = await startAlone();
+  for (const name of ['monday', 'daily', 'daily']) {
+    await createVolumes(machines, [name]);
+    await says(machines, `volume mount ${name} mount -- touch mount/file`);
+    await says(machines, `volume drop ${name}`);
+  }
+  assert.equal(await sh(machines.path(0), 'ls -A quorlite-data/volumes'), '');
+});
+
 test('a size limit refuses growth, and still lets files and rows be deleted', async () => {
   await using machines = await startAlone();
   const mount = machines.path(0, 'mount');

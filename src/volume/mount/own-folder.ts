@@ -18,6 +18,22 @@ export async function claimOwnFolder(
   await setAsideUnexcluded(volume);
 }
 
+/**
+ * Whether a volume has or may get files on this node that outlast a mount. Otherwise it needs no
+ * claim, and so leaves nothing behind when it is dropped.
+ */
+export function needsOwnFolder({ local, scratch, excluded }: MountedVolume, id: string): boolean {
+  const own = path.dirname(local);
+  if (excluded.length > 0 || fs.existsSync(`${own}@${encodeURIComponent(id)}`)) return true;
+  return fs.existsSync(own) && fs.readdirSync(own).some((name) => name !== path.basename(scratch));
+}
+
+/** Call it after a mount has closed, and before the next one can begin. */
+export async function removeOwnFolderIfEmpty({ local }: MountedVolume): Promise<void> {
+  const own = path.dirname(local);
+  if ((await fs.promises.readdir(own)).length === 0) await fs.promises.rmdir(own);
+}
+
 /** A folder of release 0.5 has no id, and keeps its files. */
 function switchTo(own: string, id: string, logger: Logger): void {
   const note = path.join(own, 'id');
