@@ -49,6 +49,10 @@ export const MANAGE_BUGS: Readonly<Record<string, Bug>> = {
     story: 'manage/calm',
     edits: [['volume/store/blobs/collector.ts', ', ...catalog.retired.values()', '']],
   },
+  'manage: the collector remembers an erased volume': {
+    story: 'manage/backups',
+    edits: [['volume/store/blobs/collector.ts', 'this.#forgetIfGone(blobs);', '']],
+  },
   'manage: moving in forgets its last changes': {
     story: 'manage/calm',
     edits: [[MOVE_IN, 'this.#lost.finish();', 'this.#unsent.length = 0;']],

@@ -7,6 +7,7 @@ import { Faults } from '../faults.ts';
 import { PHASES, type Plan } from '../plan.ts';
 import { type PlanChanges, type Story, variant } from '../story.ts';
 import { setUp } from '../work.ts';
+import { backUpRepeatedly } from './backups.ts';
 import { copyBesideWitness, interruptCopies } from './copied-files.ts';
 import { meetGuards } from './guards.ts';
 import { ManageScene } from './scene.ts';
@@ -16,6 +17,7 @@ import { liveThrough, liveThroughFaults, race } from './scripts.ts';
 export const MANAGE_STORIES: readonly Story[] = [
   { ...storyOf('manage', liveThroughFaults, anyCluster), weight: 20 },
   storyOf('manage/calm', liveThrough, { roles: ['voter'], isCalm: true }),
+  storyOf('manage/backups', backUpRepeatedly, { isCalm: true }),
   storyOf('manage/races', race, {}),
   storyOf('manage/guards', meetGuards, { roles: ['voter'], isCalm: true }),
   storyOf('manage/copied-files', interruptCopies, { copiedFileBytes: 0 }),

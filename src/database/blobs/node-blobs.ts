@@ -92,7 +92,10 @@ export class NodeBlobs implements EntryBlobs {
     return this.#volumes.values();
   }
 
-  /** All groups that a volume has had share its blobs, so a restore copies none. */
+  /**
+   * All groups that a volume has had share its blobs, so a restore copies none. If the volume may
+   * have no group, pin the result before any `await`; see `forgetIfUnused`.
+   */
   ofVolume(name: string): VolumeBlobs {
     // A file system may take two names for the same.
     return this.#withKey(hash('sha256', name).slice(0, 32));
@@ -113,6 +116,12 @@ export class NodeBlobs implements EntryBlobs {
   remove(group: GroupId): void {
     this.onReplaced(group);
     this.#folders.delete(group);
+  }
+
+  /** Call it for a volume that the catalog lacks. Returns whether the node has forgotten it. */
+  forgetIfUnused(blobs: VolumeBlobs): boolean {
+    if (!blobs.isUnused || this.#folders.values().some((one) => one === blobs)) return false;
+    return this.#volumes.delete(blobs.key);
   }
 
   /** Sends the writer's content to all members, ahead of its transaction. */

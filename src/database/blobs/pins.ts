@@ -41,6 +41,10 @@ export class BlobPins {
     return this.#wide.size > 0;
   }
 
+  get isEmpty(): boolean {
+    return this.#wide.size + this.#narrow.size === 0;
+  }
+
   /** Whether a narrowed pin keeps a blob now. */
   has(id: BlobId): boolean {
     return this.#narrow.values().some((kept) => kept.has(id));

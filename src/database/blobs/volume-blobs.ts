@@ -87,6 +87,11 @@ export class VolumeBlobs {
     this.#logLimit = new LogLimit(parts.scope.clock, LOG_MS);
   }
 
+  /** Whether the volume has no blob here, and no reader or writer. */
+  get isUnused(): boolean {
+    return this.pins.isEmpty && this.#writers.size === 0 && this.files.shards().length === 0;
+  }
+
   /** Whether the node has stored the content, or has found it lost. See also `hasIntact`. */
   has({ id, length }: BlobRef): boolean {
     return this.files.confirmedLength(id) >= length;

@@ -131,6 +131,11 @@ export class BlobAccount {
     this.#finished.set(key, tally);
   }
 
+  /** Call it after the last round of a volume. */
+  forget(key: string): void {
+    this.#finished.delete(key);
+  }
+
   /** The history of a group now begins at `index` or later. */
   release(group: GroupId, index: Index): void {
     for (const tally of this.#finished.values()) tally.release(group, index);

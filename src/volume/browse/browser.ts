@@ -90,8 +90,8 @@ export class VolumeBrowser {
   withFile(request: BrowseRequest, use: (file: FileDownload) => Promise<void>): Promise<void> {
     return this.#run(this.#downloads, request, async (pace) => {
       const path = parseSpelledPath(request.path);
-      const blobs = this.#parts.node.blobs.ofVolume(request.volume);
       if (request.at === null) await this.#flushMappings(request.volume);
+      const blobs = this.#parts.node.blobs.ofVolume(request.volume);
       using pin = blobs.pins.pin();
       using view = await this.#viewOf(request);
       const entry = view.tree.find(path);

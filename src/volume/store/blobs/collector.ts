@@ -98,6 +98,15 @@ export class BlobCollector {
     problemsOf(this.#parts.logger).clear({ kind: 'space-not-freed', subject: blobs.files.path });
     standing.oldest = round.oldest;
     standing.seen = round.isUnfinished ? '' : names;
+    this.#forgetIfGone(blobs);
+  }
+
+  /** Otherwise each name that a volume ever had would cost memory, and a look every second. */
+  #forgetIfGone(blobs: VolumeBlobs): void {
+    const { node } = this.#parts;
+    if (this.#foldersOf(blobs).length > 0 || !node.blobs.forgetIfUnused(blobs)) return;
+    this.#standings.delete(blobs);
+    node.history.blobs.forget(blobs.key);
   }
 
   /** Returns a text that changes whenever a blob may have lost its last name. It wakes nothing. */
