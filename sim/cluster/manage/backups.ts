@@ -3,7 +3,7 @@ import type { ManageScene } from './scene.ts';
 /** The nodes free an erased volume within seconds. */
 const FREED_MS = 30_000;
 
-/** Forks come and go, as those of a backup job do. No node remembers them, and a name can return. */
+/** Forks come and go, as in a backup job. No node remembers them, and a name can return. */
 export async function backUpRepeatedly(scene: ManageScene): Promise<void> {
   await scene.create('shop');
   for (const copy of ['monday', 'tuesday', 'monday']) {

@@ -12,7 +12,7 @@ import { CONTROL_PLAN, MACHINE_IDS, QUARTER_MINUTES, SAMPLE_S, stepsOf } from '.
 import { type Readings, Recording } from './recording.ts';
 import { WriterProcess } from './writer-process.ts';
 
-/** Runs this program again in namespaces, and there ages a cluster. It records, and does not judge. */
+/** Runs this program again in namespaces, and there ages a cluster. It only records. */
 export async function ageCluster(options: AgeingOptions): Promise<void> {
   const { 'round-trip': roundTrip, sync } = DELAY_OPTIONS;
   const testbed = Testbed.enter({ 'round-trip': roundTrip.default, sync: sync.default });

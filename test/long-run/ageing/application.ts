@@ -10,7 +10,7 @@ import type { RecordRange } from './writer-calls.ts';
 const POLL_MS = 500;
 const RETRY_MS = 3000;
 
-/** The user of one volume. It checks its records after each mount, and retries after any failure. */
+/** The user of one volume. It checks its records after each mount, and retries after a failure. */
 export class AgeingApplication {
   readonly plan: VolumePlan;
   /** Where the application should run. Null stops it for good. */

@@ -52,7 +52,7 @@ export class Recording {
   note(event: AgeingEvent): void {
     if (event.kind === 'begin') this.#beganMs = performance.now();
     const line = this.#append(RESULTS.events, { time: new Date(), ...event });
-    if (event.kind !== 'verified') console.log(line);
+    if (event.kind !== 'verified') process.stdout.write(`${line}\n`);
   }
 
   /** Awaits `work`, and notes its failure as an error. */

@@ -78,7 +78,7 @@ export function latencyOf(
 
 /** Returns the readings of a machine from the times when it was up. */
 export function readingsOf(samples: readonly AgeingSample[], id: string): Readings[] {
-  return samples.flatMap(({ machines }) => machines[id] ?? []);
+  return samples.map(({ machines }) => machines[id]).filter((one) => one !== undefined);
 }
 
 function machineTrends(quarters: Quarters, id: string): AgeingTrend[] {
