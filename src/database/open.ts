@@ -1,10 +1,11 @@
 import { dirname } from 'node:path';
 
+import { PageFrames } from '../sqlite/pages/frames.ts';
 import type { Disk } from '../base/disk/disk.ts';
 import type { Clock } from '../base/pure/clock.ts';
 import type { Logger } from '../base/pure/logger.ts';
 import { hasRoomForThread } from '../base/system/memory-watch.ts';
-import { memoryShare, pageCacheBytes } from '../base/system/memory.ts';
+import { memoryShare, pageCacheBytes, pageFramesBytes } from '../base/system/memory.ts';
 import type { FunctionsFile } from '../sqlite/functions/declare.ts';
 import { MainFile } from '../sqlite/pages/main-file.ts';
 import { PageCache } from '../sqlite/pages/page-cache.ts';
@@ -31,6 +32,7 @@ const INCREMENTS_FORMAT = 8;
 
 /** The cache of this process. It is made when the first database opens, and the budget is set. */
 let pageCache: PageCache | null | undefined;
+let pageFrames: PageFrames | undefined;
 
 /** The threads, memory and randomness that SQL uses. The simulator supplies its own. */
 export interface SqlPort {
@@ -40,6 +42,8 @@ export interface SqlPort {
   readonly timeZone?: TimeZone;
   /** Memory limit for cached pages and for pages that changed since the last checkpoint. */
   readonly pageMemoryBytes: number;
+  /** The memory that all databases share for those pages. */
+  readonly pageFrames: PageFrames;
   /** The cache that all databases share, or null if there is no memory for one. */
   readonly pageCache: PageCache | null;
   /** Returns the temporary file for the page versions of the database in `directory`. */
@@ -60,6 +64,9 @@ export const THREADED_SQL: SqlPort = {
   timeZone: 'system',
   get pageMemoryBytes() {
     return memoryShare('pages');
+  },
+  get pageFrames() {
+    return (pageFrames ??= new PageFrames(pageFramesBytes()));
   },
   get pageCache() {
     if (pageCache === undefined) pageCache = makePageCache();
@@ -167,6 +174,7 @@ function machineOn(main: MainFile, options: OpenDatabaseOptions): DatabaseMachin
     logger,
     spillPath,
     memoryBytes: sql.pageMemoryBytes,
+    frames: sql.pageFrames,
     spillBytesMax: SPILL_BYTES_MAX,
     writeTimeoutMs,
     limits,

@@ -36,6 +36,7 @@ type Share =
   | 'log'
   | 'logOfRequest'
   | 'logInMemory'
+  | 'logsAndPages'
   | 'scratch';
 
 const SHARES: Readonly<Record<Share, readonly [divisor: number, max: number]>> = {
@@ -72,9 +73,14 @@ const SHARES: Readonly<Record<Share, readonly [divisor: number, max: number]>> =
   logOfRequest: [8, 256 * MIB],
   /** What stays in memory of a log that no checkpoint can shorten. More goes to disk. */
   logInMemory: [12, 48 * MIB],
+  /** The logs and the recent pages of all databases. More go to disk. */
+  logsAndPages: [8, 2048 * MIB],
   /** The WALs and journals that all mounts keep in memory. More go to disk. */
   scratch: [8, Infinity],
 };
+
+/** The pages' part of `logsAndPages`. Both parts hold one and a half busy databases. */
+const PAGES_PART = 3 / 8;
 
 /** The name under which worker threads inherit the budget. */
 const INHERITED = 'quorlite:memory';
@@ -106,6 +112,17 @@ export function setMemoryBytes(bytes: number): void {
 export function memoryShare(name: Share): number {
   const [divisor, max] = SHARES[name];
   return Math.min(max, Math.floor(memoryBytes() / divisor));
+}
+
+/** Returns the memory for the recent pages of all databases. */
+export function pageFramesBytes(): number {
+  return Math.floor(PAGES_PART * memoryShare('logsAndPages'));
+}
+
+/** Returns the memory for all logs, and for each. */
+export function logMemoryLimits(): { readonly allBytes: number; readonly eachBytes: number } {
+  const allBytes = memoryShare('logsAndPages') - pageFramesBytes();
+  return { allBytes, eachBytes: memoryShare('logInMemory') };
 }
 
 /**

@@ -288,7 +288,7 @@ export class DatabaseNode {
   /** Whether the log of the catalog (the list of databases) contained no writes at startup. */
   get hadEmptyCatalog(): boolean {
     const log = this.#node.storage.restored(CLUSTER_GROUP);
-    return log?.mark === null && log.entries.every(({ kind }) => kind !== 'normal');
+    return log?.mark === null && !log.entries.findLast(({ kind }) => kind === 'normal');
   }
 
   /** Registers a replication group on this node. The result loads the database on demand. */

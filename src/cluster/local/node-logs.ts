@@ -11,7 +11,8 @@ import type { NodeHost } from '../../replication/host/node-host.ts';
 import { CLUSTER_GROUP, type StoredData } from '../../replication/host/node-ports.ts';
 import type { OpenedNode } from '../../replication/host/open-node.ts';
 import type { Config } from '../../replication/raft/config.ts';
-import type { Entry, Position } from '../../replication/raft/entry.ts';
+import type { StoredEntries } from '../../replication/raft/stored-entries.ts';
+import type { Position } from '../../replication/raft/entry.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
 import { INDEX_GAP } from './log-indexes.ts';
 
@@ -109,7 +110,7 @@ export function logCopiesOf(
 }
 
 /** Returns the time of the last write in a database or in its log, or 0 if there is none. */
-export function lastWriteMsOf(machine: DatabaseMachine | null, log: readonly Entry[]): number {
+export function lastWriteMsOf(machine: DatabaseMachine | null, log: StoredEntries): number {
   const applied = machine?.applied ?? 0;
   const last = log.findLast(({ kind, index }) => kind === 'normal' && index > applied);
   const entry = last === undefined ? null : decodeEntry(last.data);
@@ -122,7 +123,7 @@ function lastWriteIn({ core }: Replica): Position {
 }
 
 /** Any entry up to the `start` of a log may have been a write. */
-function lastWriteAmong(entries: readonly Entry[], start: Position | null): Position {
+function lastWriteAmong(entries: StoredEntries, start: Position | null): Position {
   const last = entries.findLast(({ kind }) => kind === 'normal') ?? start;
   return { index: last?.index ?? 0, term: last?.term ?? 0 };
 }

@@ -124,7 +124,7 @@ type LogFacts = Pick<CopyFacts, 'commitTerm' | 'isLeading' | 'voters'>;
 
 function ofGroup({ open, log }: LoggedGroup, commit: Index): LogFacts {
   if (open !== null) return ofReplica(open.group.replica, commit);
-  const committed = log?.entries.find(({ index }) => index === commit) ?? log?.mark;
+  const committed = log?.entries.findLast(({ index }) => index === commit) ?? log?.mark;
   const voters = voterSetsOf(log === null ? EMPTY_CONFIG : configIn(log), false);
   return { commitTerm: committed?.term ?? 0, isLeading: false, voters: sharedVoters(voters) };
 }

@@ -1,3 +1,4 @@
+import type { PageFrames } from '../../sqlite/pages/frames.ts';
 import type { Caller } from '../../base/pure/caller.ts';
 import type { Clock, Dating } from '../../base/pure/clock.ts';
 import type { QuorliteError } from '../../base/pure/errors.ts';
@@ -23,6 +24,7 @@ export interface DatabaseMachineOptions {
   readonly spillPath: string;
   /** The memory limit for cached and changed database pages. */
   readonly memoryBytes: number;
+  readonly frames?: PageFrames;
   readonly spillBytesMax: number;
   /** Time limit of one write request; other writes wait while it runs. */
   readonly writeTimeoutMs: number;

@@ -62,7 +62,7 @@ export async function writeCatalogLog(
   });
   try {
     const hardState = { ...log.hardState, term: log.hardState.term + SHIFT.term };
-    const entries = log.entries.map(convertEntry);
+    const entries = Array.from(log.entries, convertEntry);
     if (log.recovering !== null) journal.damaged(CLUSTER_GROUP, log.recovering, () => {});
     const commit = log.commit + SHIFT.index;
     const write = { ticket: 0, hardState, installed: mark, entries, compacted: null, commit };

@@ -173,6 +173,16 @@ export class Chain {
     return this.#state.log.entries(after, through);
   }
 
+  /** Frees the memory and the temporary files of the log, when the group is closed. */
+  closeLog(): void {
+    this.#state.log.close();
+  }
+
+  /** See `Log.throughWithin`. */
+  throughWithin(after: Index, bytesMax: number): Index {
+    return this.#state.log.throughWithin(after, bytesMax);
+  }
+
   term(index: Index): Term | null {
     return this.#state.log.term(index);
   }

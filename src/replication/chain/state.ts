@@ -4,7 +4,8 @@ import { EMPTY_CONFIG } from '../raft/config-codec.ts';
 import type { Config } from '../raft/config.ts';
 import type { Leadership } from '../raft/effects.ts';
 import type { Index, Term } from '../raft/entry.ts';
-import { Log } from '../raft/log.ts';
+import { openLog } from '../raft/stored-entries.ts';
+import type { Log } from '../raft/log.ts';
 import { Outbox } from '../raft/outbox.ts';
 import type { Fitness, Restored } from '../raft/state.ts';
 import { Writes } from '../raft/writes.ts';
@@ -115,10 +116,10 @@ export class ChainState {
     const { mark, entries, hardState, recovering } = restored;
     this.settings = settings;
     this.commit = Math.max(restored.commit, mark.index, recovering ? 0 : restored.applied);
+    this.log = openLog(mark, entries, restored.memory);
     // If part of the log was lost (`recovering`), keep only the entries known to be committed. An
     // uncommitted entry may be obsolete, because the lost part may have contained its replacement.
-    const kept = recovering ? entries.slice(0, this.commit - mark.index) : entries;
-    this.log = new Log({ index: mark.index, term: mark.term }, kept);
+    if (recovering && this.log.last > this.commit) this.log.truncate(this.commit + 1);
     this.writes = new Writes(this.log.last);
     if (restored.replacesLog === true) this.writes.installed(mark);
     this.epoch = hardState.term;

@@ -8,7 +8,8 @@ import type { Calls } from '../peer/calls.ts';
 import type { Transport } from '../peer/transport.ts';
 import type { Member } from '../raft/config.ts';
 import type { SnapshotMark, Write } from '../raft/effects.ts';
-import type { LogSpool } from '../raft/entry-data.ts';
+import type { LogMemory } from '../raft/log-memory.ts';
+import type { StoredEntries } from '../raft/stored-entries.ts';
 import type { Entry, HardState, Index } from '../raft/entry.ts';
 import type { PersistOptions } from '../replica/compaction.ts';
 import type { Machine } from '../replica/machine.ts';
@@ -32,7 +33,7 @@ export const FIRST_GROUP: GroupId = 1;
 export interface RestoredGroup {
   readonly hardState: HardState;
   readonly mark: SnapshotMark | null;
-  readonly entries: readonly Entry[];
+  readonly entries: StoredEntries;
   readonly commit: Index;
   /** The reason why acknowledged entries may be missing, or null if the log is complete. */
   readonly recovering: string | null;
@@ -40,7 +41,7 @@ export interface RestoredGroup {
 
 /** The journal operations that a node needs. */
 export interface NodeJournal {
-  readonly spool?: LogSpool;
+  readonly logMemory?: LogMemory;
   append(group: GroupId, write: Write, done: () => void): void;
   flush(): void;
   /** Records durably that the group's log may lack acknowledged entries. */

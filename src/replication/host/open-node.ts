@@ -12,7 +12,7 @@ import type { Address, ClusterId, GroupId, NodeId } from '../../base/pure/ids.ts
 import type { Logger } from '../../base/pure/logger.ts';
 import type { Random } from '../../base/pure/prng.ts';
 import { Undo } from '../../base/pure/undo.ts';
-import { memoryShare } from '../../base/system/memory.ts';
+import { logMemoryLimits } from '../../base/system/memory.ts';
 import { SystemClock, SystemRandom } from '../../base/system/system.ts';
 import type { DataDirectory } from '../journal/directory.ts';
 import { SnapshotStore, type SnapshotStoreOptions } from '../journal/snapshots.ts';
@@ -218,7 +218,7 @@ export function assembleHost(options: HostOptions, parts: HostParts): OpenedNode
     ...time,
     disk,
     logger: options.logger,
-    journal: { logMemoryBytes: memoryShare('logInMemory'), ...options.journal },
+    journal: { logMemory: logMemoryLimits(), ...options.journal },
     path: options.directory,
     id: options.id,
     defaultId: ownAddress(options) || LONELY_ID,
@@ -415,7 +415,7 @@ function rememberCluster({ directory, journal }: NodeStorage, cluster: ClusterId
 
 /** A directory goes last, because an interrupted removal is repeated while it exists. */
 function removalOf(
-  { directory, journal }: NodeStorage,
+  { directory, journal, discard }: NodeStorage,
   parts: Pick<NodePorts, 'snapshots' | 'handoff'> & { undo: Undo; late: Late },
   { beforeRemoval }: HostOptions,
 ): Pick<NodePorts, 'removeGroup' | 'vacateGroup'> {
@@ -423,6 +423,7 @@ function removalOf(
   const closing = { cancelled: false };
   undo.defer(() => void (closing.cancelled = true));
   function* removeFiles(group: GroupId, hasMoved: boolean): Task<void> {
+    discard(group);
     snapshots.forget(group);
     if (handoff !== undefined) yield* handoff.forget(group);
     if (beforeRemoval !== undefined)

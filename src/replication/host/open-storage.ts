@@ -1,3 +1,4 @@
+import { discardEntries } from '../raft/stored-entries.ts';
 import type { Disk } from '../../base/disk/disk.ts';
 import { decodeText } from '../../base/pure/bytes.ts';
 import type { Clock } from '../../base/pure/clock.ts';
@@ -35,6 +36,8 @@ export interface NodeStorage {
   readonly groups: readonly GroupId[];
   /** The log of a group; null when there is none. */
   restored(group: GroupId): RestoredGroup | null;
+  /** Frees what `restored` holds of a group that is removed. */
+  readonly discard: (group: GroupId) => void;
 }
 
 /**
@@ -81,6 +84,7 @@ export function openStorage(options: StorageOptions): NodeStorage {
       note: (notes) => directory.note(notes),
     },
     groups: [...groups.keys()],
+    discard: (group) => discardEntries(groups.get(group)?.entries),
     restored: (group) => {
       const known = groups.get(group);
       if (known !== undefined || report.unknownGroups === null) return known ?? null;

@@ -1,6 +1,7 @@
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { SnapshotMark } from '../raft/effects.ts';
-import type { Entry, HardState, Index } from '../raft/entry.ts';
+import type { StoredEntries } from '../raft/stored-entries.ts';
+import type { HardState, Index } from '../raft/entry.ts';
 import type { Change } from './ledger.ts';
 import type { Meta } from './meta.ts';
 import type { GroupSummary } from './record.ts';
@@ -12,7 +13,7 @@ export interface RecoveredGroup {
   /** Describes the snapshot that precedes `entries`. Null if the log starts at entry 1. */
   readonly mark: SnapshotMark | null;
   /** All log entries after the snapshot, without gaps. */
-  readonly entries: Entry[];
+  readonly entries: StoredEntries;
   /** The highest index known to be committed; never beyond the last entry. */
   readonly commit: Index;
   /** The reason why the group may have lost acknowledged entries, or null if it is intact. */
@@ -69,7 +70,8 @@ function concludeGroup(
   const { group, mark } = summary;
   const start = mark?.index ?? 0;
   const log = recovered.replay.logs.get(group);
-  const { entries, missing } = log?.after(start) ?? { entries: [], missing: null };
+  const taken = log?.takeAfter({ index: start, term: mark?.term ?? 0 });
+  const { entries, missing } = taken ?? { entries: [], missing: null };
   const repairs: Change[] = [];
   if (missing !== null) {
     // The log has a gap, and the entries after the gap were discarded. Truncate the log on disk
@@ -96,9 +98,8 @@ function concludeGroup(
   // If `reason` is set, the journal may have lost writes. A lost write may have been meant to
   // overwrite entries that we just recovered. So treat no recovered entry as committed.
   const commit = reason === null ? Math.min(Math.max(summary.commit, start), last) : start;
-  const copies = keptEntries(entries);
   return {
-    group: { hardState: vote.hardState, mark, entries: copies, commit, recovering: reason },
+    group: { hardState: vote.hardState, mark, entries, commit, recovering: reason },
     repairs,
   };
 }
@@ -114,7 +115,7 @@ function concludeGroup(
 function concludeVote(
   recovered: Recovered,
   input: GroupInput,
-  entries: readonly Entry[],
+  entries: StoredEntries,
 ): { readonly hardState: HardState; readonly reason: string | null } {
   const { summary, meta, inMeta } = input;
   const self = meta.identity.node;
@@ -147,20 +148,4 @@ function isNewer(inMeta: HardState, inJournal: HardState): boolean {
 
 function sameState(left: HardState, right: HardState): boolean {
   return left.term === right.term && left.vote === right.vote;
-}
-
-/**
- * Returns the entries as a node keeps them. It asks for the last write and the members of its start
- * at any time, also after the log has released its spooled entries. So those two stay in memory.
- */
-function keptEntries(entries: readonly Entry[]): Entry[] {
-  const lastWrite = entries.findLast(({ kind }) => kind === 'normal');
-  return entries.map((entry) => {
-    const { index, term, kind, spooled } = entry;
-    if (spooled !== undefined && kind === 'normal' && entry !== lastWrite) return entry;
-    // A view would keep its whole segment in memory, for as long as the group sleeps.
-    const data = entry.data.slice();
-    spooled?.release();
-    return { index, term, kind, data };
-  });
 }

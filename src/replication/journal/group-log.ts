@@ -1,23 +1,24 @@
-import type { LogSpool } from '../raft/entry-data.ts';
-import { type Entry, type Index, lazyEntry } from '../raft/entry.ts';
+import type { Entry, Index, Position } from '../raft/entry.ts';
+import type { LogMemory } from '../raft/log-memory.ts';
+import { Log } from '../raft/log.ts';
+import { PackedEntries, type StoredEntries } from '../raft/stored-entries.ts';
 
-/** A smaller entry would take about as much memory in a spool. */
-const SPOOLED_BYTES_MIN = 1024;
+/** Up to this size, a log takes less memory as an array. */
+const UNPACKED = { entriesMax: 8, bytesMax: 2048 };
 
 /** The log of one replication group, as it is rebuilt from the journal. It may have gaps. */
 export class GroupLog {
   /**
-   * The entries by log index. An entry is absent if the journal record that held it is unreadable,
-   * or if the journal file that held it was deleted.
+   * Ranges of entries in ascending order, none of them empty. An entry is absent if the journal
+   * record that held it is unreadable, or if the journal file that held it was deleted.
    */
-  readonly #entries = new Map<Index, Entry>();
+  readonly #ranges: Log[] = [];
   #last: Index;
-  readonly #spool: LogSpool | null;
-  #memoryBytes = 0;
+  readonly #memory: LogMemory;
 
   /** `last` is the log's last index at the point in the journal where replay begins. */
-  constructor(last: Index, spool: LogSpool | null) {
-    this.#spool = spool;
+  constructor(last: Index, memory: LogMemory) {
+    this.#memory = memory;
     this.#last = last;
   }
 
@@ -27,9 +28,8 @@ export class GroupLog {
 
   /** Replaces the entries from `first` onward. An empty list only truncates the log. */
   put(first: Index, entries: readonly Entry[]): void {
-    this.cut(first);
-    for (const entry of entries) this.#add(entry);
-    this.#last = first + entries.length - 1;
+    this.lose(first, entries.length);
+    this.fill(entries);
   }
 
   /**
@@ -37,10 +37,7 @@ export class GroupLog {
    * entries that the journal copied from an older file to a newer one.
    */
   fill(entries: readonly Entry[]): void {
-    for (const entry of entries) {
-      if (entry.index > this.#last || this.#entries.has(entry.index)) continue;
-      this.#add(entry);
-    }
+    for (const entry of entries) if (entry.index <= this.#last) this.#add(entry);
   }
 
   /** Records that `count` entries starting at `first` were written but cannot be read. */
@@ -51,7 +48,10 @@ export class GroupLog {
 
   /** Removes the entries from `first` onward. */
   cut(first: Index): void {
-    for (let index = this.#last; index >= first; index--) this.#remove(index);
+    const kept = this.#ranges.findLastIndex((range) => range.first < first) + 1;
+    for (const range of this.#ranges.splice(kept)) range.close();
+    const newest = this.#ranges.at(-1);
+    if (newest !== undefined && newest.last >= first) newest.truncate(first);
     this.#last = Math.min(this.#last, first - 1);
   }
 
@@ -63,49 +63,61 @@ export class GroupLog {
 
   /** Removes all entries. The log continues after `index`. */
   reset(index: Index): void {
-    for (const known of this.#entries.keys()) this.#remove(known);
+    this.cut(0);
     this.#last = index;
   }
 
   /** Removes the entries up to and including `index`. */
   forget(index: Index): void {
-    if (index >= this.#last) this.reset(index);
-    else if (this.#entries.size > 0) {
-      for (const known of this.#entries.keys()) if (known <= index) this.#remove(known);
-    }
+    const count = this.#ranges.findLastIndex((range) => range.last <= index) + 1;
+    for (const range of this.#ranges.splice(0, count)) range.close();
+    const [oldest] = this.#ranges;
+    if (oldest !== undefined && oldest.first <= index) oldest.compact(index);
+    this.#last = Math.max(this.#last, index);
   }
 
-  /** Returns the consecutive entries after `index`, and the first missing index, if any. */
-  after(index: Index): { readonly entries: Entry[]; readonly missing: Index | null } {
-    const entries: Entry[] = [];
-    for (let at = index + 1; at <= this.#last; at++) {
-      const entry = this.#entries.get(at);
-      if (entry === undefined) return { entries, missing: at };
-      entries.push(entry);
+  /** Gives up all entries. Returns those that follow `start`, and the first missing index. */
+  takeAfter(start: Position): { readonly entries: StoredEntries; readonly missing: Index | null } {
+    this.forget(start.index);
+    let log = new Log(start, [], this.#memory);
+    for (const range of this.#ranges.splice(0)) {
+      if (!follows(range.lazyEntry(range.first), log)) range.close();
+      else if (log.last === start.index) {
+        range.setStartTerm(start.term);
+        log = range;
+      } else moveEntries(range, log);
     }
-    return { entries, missing: null };
+    return { entries: this.#store(log), missing: log.last < this.#last ? log.last + 1 : null };
   }
 
   #add(entry: Entry): void {
-    const { index, data } = entry;
-    const spool = this.#spool;
-    const isFull = spool !== null && this.#memoryBytes > spool.memoryBytes;
-    const spooled = isFull && data.length >= SPOOLED_BYTES_MIN ? spool.add(data) : null;
-    if (spooled === null) this.#memoryBytes += data.length;
-    const lazy =
-      spooled &&
-      Object.assign(
-        lazyEntry(entry, () => spooled.read()),
-        { spooled },
-      );
-    this.#entries.set(index, lazy ?? entry);
+    const at = this.#ranges.findLastIndex((range) => range.first <= entry.index);
+    const range = this.#ranges[at];
+    if (range !== undefined && entry.index <= range.last) return;
+    if (range !== undefined && follows(entry, range)) return range.append([entry], 0);
+    const start = { index: entry.index - 1, term: 0 };
+    this.#ranges.splice(at + 1, 0, new Log(start, [entry], this.#memory));
   }
 
-  #remove(index: Index): void {
-    const entry = this.#entries.get(index);
-    if (entry === undefined) return;
-    this.#entries.delete(index);
-    if (entry.spooled === undefined) this.#memoryBytes -= entry.data.length;
-    else entry.spooled.release();
+  #store(log: Log): StoredEntries {
+    const after = log.start.index;
+    const isLong =
+      log.last - after > UNPACKED.entriesMax || log.bytes(after, log.last) > UNPACKED.bytesMax;
+    if (isLong && this.#memory.limits.allBytes < Infinity) return new PackedEntries(log);
+    // A view would keep its whole buffer in memory, for as long as the group sleeps.
+    const entries = log.entries(after, log.last).map((one) => ({ ...one, data: one.data.slice() }));
+    log.close();
+    return entries;
   }
+}
+
+/** Terms decrease only where the journal has lost the record that replaced the earlier entries. */
+function follows(entry: Position, log: Log): boolean {
+  return entry.index === log.last + 1 && entry.term >= log.lastPosition.term;
+}
+
+function moveEntries(from: Log, to: Log): void {
+  for (let index = from.first; index <= from.last; index++)
+    to.append(from.entries(index - 1, index), 0);
+  from.close();
 }

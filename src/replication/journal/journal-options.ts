@@ -1,3 +1,4 @@
+import type { LogMemoryLimits } from '../raft/log-memory.ts';
 import type { Disk } from '../../base/disk/disk.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import type { QuorliteError } from '../../base/pure/errors.ts';
@@ -20,8 +21,8 @@ export interface JournalOptions {
   readonly segmentBytes: number;
   /** Number of empty segments to preallocate. */
   readonly spares: number;
-  /** See `LogSpool.memoryBytes`. Default: no limit. */
-  readonly logMemoryBytes?: number;
+  /** Default: no limit. */
+  readonly logMemory?: LogMemoryLimits;
   readonly sync: SyncMode;
   readonly syncInlineMaxMs: number;
   readonly syncInlineWorstMs: number;
@@ -37,7 +38,7 @@ export interface JournalOptions {
 /** Default values of the journal's tuning options. */
 export const JOURNAL_DEFAULTS: Pick<
   JournalOptions,
-  'logMemoryBytes' | 'segmentBytes' | 'spares' | 'sync' | 'syncInlineMaxMs' | 'syncInlineWorstMs'
+  'logMemory' | 'segmentBytes' | 'spares' | 'sync' | 'syncInlineMaxMs' | 'syncInlineWorstMs'
 > = {
   segmentBytes: 16 * 1024 * 1024,
   spares: 2,

@@ -16,7 +16,7 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import { Histogram } from '../../base/pure/histogram.ts';
 import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
 import type { Write } from '../raft/effects.ts';
-import type { LogSpool } from '../raft/entry-data.ts';
+import type { LogMemory } from '../raft/log-memory.ts';
 import type { RecoveredGroup } from './conclude.ts';
 import { copyForward, pinsLittle, pinsTooMuch } from './copy-forward.ts';
 import { writeChange, writeFrames } from './encode.ts';
@@ -57,7 +57,7 @@ export class Journal {
   /** Measures the sync that runs in the background. After a slow sync, the next ones all do. */
   readonly syncTimer: SyncTimer;
   readonly renewal: JournalRenewal;
-  readonly spool: LogSpool;
+  readonly logMemory: LogMemory;
   readonly #options: JournalOptions;
   readonly #ledger: Ledger;
   readonly #meta: MetaFile;
@@ -89,7 +89,7 @@ export class Journal {
     this.syncTimer = new SyncTimer(options.clock);
     this.#identity = options.identity;
     this.#ledger = opened.ledger;
-    this.spool = opened.spool;
+    this.logMemory = opened.logMemory;
     this.#meta = opened.meta;
     this.#spares = opened.spares;
     this.#end = opened.end;

@@ -2,14 +2,14 @@ import { assert } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { decodeConfig } from '../raft/config-codec.ts';
-import type { LogSpool } from '../raft/entry-data.ts';
+import type { LogMemory } from '../raft/log-memory.ts';
 import { conclude, type Conclusion, type RecoveredGroup } from './conclude.ts';
 import { writeChange, writeCheckpoint, writeMoved } from './encode.ts';
 import { FrameWriter } from './frame-writer.ts';
 import { JournalEnd } from './journal-end.ts';
 import type { JournalOptions } from './journal-options.ts';
 import type { Change, Ledger } from './ledger.ts';
-import { makeLogSpool } from './log-spool.ts';
+import { makeLogMemory } from './log-spool.ts';
 import { MetaFile } from './meta.ts';
 import { type Recovered, recover } from './recover.ts';
 import { type Finding, type RecoveryReport, RESTORE_OR_REJOIN } from './report.ts';
@@ -31,7 +31,7 @@ export interface OpenedJournal {
   readonly end: JournalEnd;
   readonly groups: Map<GroupId, RecoveredGroup>;
   readonly report: RecoveryReport;
-  readonly spool: LogSpool;
+  readonly logMemory: LogMemory;
 }
 
 /**
@@ -56,7 +56,7 @@ export function openJournal(options: JournalOptions): OpenedJournal {
     const newSegment = resumed?.segment.header.seq ?? nextSegment(files);
     const durableHint = resumed?.lastSeq ?? meta.meta.durableSeq;
     const { used } = files;
-    const spool = makeLogSpool(options);
+    const logMemory = makeLogMemory(options);
     const recovered = recover({
       disk,
       directory,
@@ -64,14 +64,14 @@ export function openJournal(options: JournalOptions): OpenedJournal {
       newSegment,
       durableHint,
       decodeConfig,
-      spool,
+      logMemory,
     });
     const conclusion = conclude(recovered, meta.meta);
     const parts = { files, resumed, recovered, conclusion, meta };
     const started = startWriting(options, parts);
     const report = reportOf(options, parts);
     const { ledger } = recovered.replay;
-    return { ...started, ledger, meta, groups: conclusion.groups, report, spool };
+    return { ...started, ledger, meta, groups: conclusion.groups, report, logMemory };
   } catch (error) {
     meta.close();
     throw error;

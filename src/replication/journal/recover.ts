@@ -15,7 +15,7 @@
  */
 
 import type { Disk } from '../../base/disk/disk.ts';
-import type { LogSpool } from '../raft/entry-data.ts';
+import type { LogMemory } from '../raft/log-memory.ts';
 import { type Frame, FRAME_HEADER_BYTES, readPayload } from './frame.ts';
 import { Ledger } from './ledger.ts';
 import { type Checkpoint, decodeCheckpoint, type DecodeConfig } from './record.ts';
@@ -75,7 +75,7 @@ export interface RecoverOptions {
   readonly durableHint: number;
   readonly decodeConfig: DecodeConfig;
   /** Default: all entries stay in memory. */
-  readonly spool?: LogSpool;
+  readonly logMemory?: LogMemory;
 }
 
 /** Replays the segments, oldest first. Damaged frames are reported as findings, not thrown. */
@@ -175,7 +175,7 @@ class Recovery {
   constructor(options: RecoverOptions, survey: Survey) {
     this.#options = options;
     this.#survey = survey;
-    this.#replay = new Replay(new Ledger(), options.decodeConfig, options.spool);
+    this.#replay = new Replay(new Ledger(), options.decodeConfig, options.logMemory);
   }
 
   run(): Recovered {

@@ -1,5 +1,5 @@
 import type { GroupId } from '../../base/pure/ids.ts';
-import type { LogSpool } from '../raft/entry-data.ts';
+import { type LogMemory, unlimitedMemory } from '../raft/log-memory.ts';
 import type { Index } from '../raft/entry.ts';
 import { type Frame, FRAME_COPIED, frameBytes } from './frame.ts';
 import { GroupLog } from './group-log.ts';
@@ -31,10 +31,10 @@ export class Replay {
   /** Groups whose newest term or vote was lost. */
   readonly voteLost: Set<GroupId> = new Set();
   readonly #decodeConfig: DecodeConfig;
-  readonly #spool: LogSpool | null;
+  readonly #memory: LogMemory;
 
-  constructor(ledger: Ledger, decodeConfig: DecodeConfig, spool: LogSpool | null = null) {
-    this.#spool = spool;
+  constructor(ledger: Ledger, decodeConfig: DecodeConfig, memory: LogMemory = unlimitedMemory()) {
+    this.#memory = memory;
     this.ledger = ledger;
     this.#decodeConfig = decodeConfig;
   }
@@ -163,7 +163,7 @@ export class Replay {
       this.forgotten.delete(group);
       this.voteLost.delete(group);
       this.ledger.adopt(summary);
-      const log = this.logs.get(group) ?? new GroupLog(last, this.#spool);
+      const log = this.logs.get(group) ?? new GroupLog(last, this.#memory);
       this.logs.set(group, log);
       log.endAt(last);
       log.forget(mark?.index ?? 0);
@@ -187,7 +187,7 @@ export class Replay {
     this.forgotten.delete(group);
     const known = this.logs.get(group);
     if (known !== undefined) return known;
-    const log = new GroupLog(0, this.#spool);
+    const log = new GroupLog(0, this.#memory);
     this.logs.set(group, log);
     return log;
   }

@@ -1,31 +1,28 @@
 import { assert, must } from '../../base/pure/assert.ts';
 import { NO_BYTES } from '../../base/pure/bytes.ts';
+import { lastWhere } from '../../base/pure/search.ts';
 import type { SpooledBytes } from '../../base/pure/spooled.ts';
+import { type LogBuffer, type LogMemory, type LogSpool, unlimitedMemory } from './log-memory.ts';
 
-/** Size of the first buffer for entry data. Each new buffer is twice as large, up to a maximum. */
+/** Size of the first buffer. Each new one is twice the data of the last, up to a maximum. */
 const BUFFER_BYTES_MIN = 4_096;
 
 /**
- * Maximum size of a buffer shared by several entries. An entry at least this large is not copied,
- * and stays in the buffer in which it arrived.
+ * Maximum size of a buffer shared by several entries. An entry at least this large stays in the
+ * buffer in which it arrived, if it fills that part of it.
  */
 const BUFFER_BYTES_MAX = 262_144;
+const ADOPTED_SHARE_MIN = 7 / 8;
 
-/**
- * Takes the oldest data of a long log. No checkpoint can shorten a log in the middle of a
- * transaction, and a transaction of a volume can be as large as its database.
- */
-export interface LogSpool {
-  /** How much of one log stays in memory. */
-  readonly memoryBytes: number;
-  /** Returns null if the disk cannot take the bytes. */
-  add(bytes: Uint8Array): SpooledBytes | null;
-}
+/** The objects of a part, spooled or not, take about this much of V8's heap. */
+const PART_OVERHEAD_BYTES = 768;
 
-/** Holds the data starting at byte position `start`. */
-interface Part {
+/** Holds `length` bytes from the position `start`: in memory, in a file, or in both. */
+interface Part extends LogBuffer {
   readonly start: number;
-  buffer: Uint8Array | SpooledBytes;
+  length: number;
+  bytes: Uint8Array | null;
+  spooled: SpooledBytes | null;
 }
 
 /**
@@ -35,24 +32,36 @@ interface Part {
  * Written bytes are never modified, because pending disk writes and messages hold views of them.
  */
 export class EntryData {
+  /** A replaceable callback for when a buffer leaves the memory, which its views would prevent. */
+  onUnloaded: () => void = () => {};
   readonly #parts: Part[] = [];
-  readonly #spool: LogSpool | null;
-  /** The parts whose buffers are in memory, oldest first, and the size of those. */
-  readonly #inMemory = new Map<Part, Uint8Array>();
+  #memory: LogMemory;
+  #spool: LogSpool | null = null;
+  /** The parts that no file has, oldest first. */
+  readonly #unspooled = new Set<Part>();
   #memoryBytes = 0;
+  #overheadBytes = 0;
   /** The spooled part that was read last. The next entry is likely to be in it too. */
-  #loaded: { readonly part: Part; readonly bytes: Uint8Array } | null = null;
+  #loaded: Part | null = null;
   #end = 0;
   /** The newest buffer is full when `#end` reaches this byte offset in the log. */
   #limit = 0;
 
-  constructor(spool: LogSpool | null = null) {
-    this.#spool = spool;
+  constructor(memory: LogMemory = unlimitedMemory()) {
+    this.#memory = memory;
   }
 
-  /** Whether `view` may have to read a file. */
-  get hasSpooled(): boolean {
-    return this.#inMemory.size < this.#parts.length;
+  /** Whether a view of the data from position `start` on may have to read a file. */
+  isSpooledFrom(start: number): boolean {
+    if (this.#unspooled.size === this.#parts.length) return false;
+    return start < (this.#unspooled.values().next().value?.start ?? this.#end);
+  }
+
+  /** Counts the memory that the log takes beside its data, of which it has `indexBytes` itself. */
+  countOverhead(indexBytes: number): void {
+    const bytes = indexBytes + this.#parts.length * PART_OVERHEAD_BYTES;
+    this.#memory.addOverhead(bytes - this.#overheadBytes);
+    this.#overheadBytes = bytes;
   }
 
   /** Adds data at the end. */
@@ -61,22 +70,15 @@ export class EntryData {
     if (length === 0) return;
     if (this.#end + length > this.#limit) this.#addPart(data);
     const part = must(this.#parts.at(-1), () => 'The log has no buffer');
-    if (part.buffer !== data) this.#bytesOf(part).set(data, this.#end - part.start);
+    if (part.bytes !== data) this.#bytesOf(part).set(data, part.length);
+    part.length += length;
     this.#end += length;
-  }
-
-  /** Like `append`, and releases the bytes when they leave the log. */
-  appendSpooled(buffer: SpooledBytes): void {
-    this.#parts.push({ start: this.#end, buffer });
-    this.#end += buffer.length;
-    this.#limit = this.#end;
   }
 
   /** Returns the bytes from `start` to `end`, which must come from a single `append` call. */
   view(start: number, end: number): Uint8Array {
     if (start === end) return NO_BYTES;
-    const found = this.#parts.findLast((other) => other.start <= start);
-    const part = must(found, () => `The log has no data at byte ${start}`);
+    const part = must(this.#parts[this.#find(start)], () => `The log has no data at byte ${start}`);
     return this.#bytesOf(part).subarray(start - part.start, end - part.start);
   }
 
@@ -86,56 +88,91 @@ export class EntryData {
       end <= this.#end,
       () => `Cannot truncate log data at byte ${end}: it ends at ${this.#end}`,
     );
-    const kept = this.#parts.findLastIndex((part) => part.start < end) + 1;
-    for (const part of this.#parts.splice(kept)) this.#release(part);
+    for (const part of this.#parts.splice(this.#find(end - 1) + 1)) this.#release(part);
     this.#end = end;
     this.#limit = end;
   }
 
   /** Releases the buffers that lie entirely before position `start`. */
   compact(start: number): void {
-    const kept = this.#parts.findLastIndex((part) => part.start <= start);
-    if (kept > 0) for (const part of this.#parts.splice(0, kept)) this.#release(part);
+    const count = start === this.#end ? this.#parts.length : this.#find(start);
+    for (const part of this.#parts.splice(0, count)) this.#release(part);
+    if (this.#parts.length === 0) this.#limit = this.#end;
   }
 
-  /** Frees the temporary files. The data in them must not be read afterwards. */
-  releaseSpooled(): void {
-    for (const { buffer } of this.#parts) if ('release' in buffer) buffer.release();
+  /** Leaves the node's limit, and frees the files. The data in them must not be read afterwards. */
+  close(): void {
+    for (const part of this.#parts) this.#release(part);
+    this.#memory.addOverhead(-this.#overheadBytes);
+    this.#memory = unlimitedMemory();
+  }
+
+  /** Returns the place of the last part that starts at or before `position`, or -1. */
+  #find(position: number): number {
+    const parts = this.#parts;
+    const last = parts.length - 1;
+    const isBefore = (at: number): boolean => (parts[at]?.start ?? Infinity) <= position;
+    return isBefore(last) ? last : lastWhere(-1, last, isBefore);
   }
 
   #addPart(data: Uint8Array): void {
-    const start = this.#end;
     const { length } = data;
-    const last = this.#parts.at(-1)?.buffer.length ?? 0;
+    const last = this.#parts.at(-1)?.length ?? 0;
     const size = Math.min(Math.max(BUFFER_BYTES_MIN, 2 * last), BUFFER_BYTES_MAX);
-    const buffer = length < BUFFER_BYTES_MAX ? new Uint8Array(Math.max(size, length)) : data;
-    const part = { start, buffer };
-    if (this.#spool !== null) this.#makeRoom(this.#spool);
-    this.#limit = start + buffer.length;
+    const isAdopted =
+      length >= BUFFER_BYTES_MAX && length >= ADOPTED_SHARE_MIN * data.buffer.byteLength;
+    const bytes = isAdopted ? data : new Uint8Array(Math.max(size, length));
+    for (const oldest of this.#unspooled)
+      if (this.#memoryBytes <= this.#memory.limits.eachBytes || !this.#unload(oldest)) break;
+    const part = this.#makePart();
+    this.#hold(part, bytes);
     this.#parts.push(part);
-    this.#inMemory.set(part, buffer);
-    this.#memoryBytes += buffer.length;
+    this.#unspooled.add(part);
+    this.#limit = this.#end + bytes.length;
   }
 
-  /** Call it only when no part will get further data. */
-  #makeRoom(spool: LogSpool): void {
-    for (const [part, buffer] of this.#inMemory) {
-      const spooled = this.#memoryBytes > spool.memoryBytes ? spool.add(buffer) : null;
-      if (spooled === null) return;
-      this.#release(part);
-      part.buffer = spooled;
-    }
+  #makePart(): Part {
+    const unload = (): boolean => this.#unload(part);
+    const part: Part = { start: this.#end, length: 0, bytes: null, spooled: null, unload };
+    return part;
+  }
+
+  #hold(part: Part, bytes: Uint8Array): void {
+    const { byteLength } = bytes.buffer;
+    this.#memory.makeRoom(byteLength);
+    this.#memory.add(part, byteLength);
+    this.#memoryBytes += byteLength;
+    part.bytes = bytes;
+  }
+
+  #unload(part: Part): boolean {
+    this.#spool ??= this.#memory.makeSpool();
+    part.spooled ??= this.#spool(this.#bytesOf(part).subarray(0, part.length));
+    if (part.spooled === null) return false;
+    if (part === this.#parts.at(-1)) this.#limit = this.#end;
+    part.bytes = null;
+    this.#forget(part);
+    this.onUnloaded();
+    return true;
   }
 
   #bytesOf(part: Part): Uint8Array {
-    if (!('release' in part.buffer)) return part.buffer;
-    if (this.#loaded?.part !== part) this.#loaded = { part, bytes: part.buffer.read() };
-    return this.#loaded.bytes;
+    if (part.bytes !== null) return part.bytes;
+    const bytes = must(part.spooled, () => `The log has lost byte ${part.start}`).read();
+    if (this.#loaded !== null) this.#unload(this.#loaded);
+    this.#hold(part, bytes);
+    this.#loaded = part;
+    return bytes;
   }
 
   #release(part: Part): void {
-    if (this.#loaded?.part === part) this.#loaded = null;
-    if ('release' in part.buffer) part.buffer.release();
-    if (this.#inMemory.delete(part)) this.#memoryBytes -= part.buffer.length;
+    this.#forget(part);
+    part.spooled?.release();
+  }
+
+  #forget(part: Part): void {
+    if (this.#loaded === part) this.#loaded = null;
+    this.#unspooled.delete(part);
+    this.#memoryBytes -= this.#memory.remove(part);
   }
 }

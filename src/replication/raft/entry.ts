@@ -1,5 +1,3 @@
-import type { SpooledBytes } from '../../base/pure/spooled.ts';
-
 /** An election term. Terms only increase, and each has at most one leader (Raft §5.1). */
 export type Term = number;
 
@@ -15,8 +13,6 @@ export interface Entry {
   readonly term: Term;
   readonly kind: EntryKind;
   readonly data: Uint8Array;
-  /** Set by the journal if each use of `data` reads these bytes. The log takes them over. */
-  readonly spooled?: SpooledBytes;
 }
 
 /** The index and term that together identify a log entry. */
@@ -30,19 +26,4 @@ export interface HardState {
   readonly term: Term;
   /** The candidate that this node voted for in `term`, or null if it has not voted. */
   readonly vote: string | null;
-}
-
-/** Returns an entry that keeps no data in memory: each use of that calls `read`. */
-export function lazyEntry(
-  { index, term, kind }: Omit<Entry, 'data'>,
-  read: () => Uint8Array,
-): Entry {
-  return {
-    index,
-    term,
-    kind,
-    get data() {
-      return read();
-    },
-  };
 }

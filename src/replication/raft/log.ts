@@ -1,14 +1,8 @@
 import { assert, must } from '../../base/pure/assert.ts';
 import { lastWhere } from '../../base/pure/search.ts';
-import { EntryData, type LogSpool } from './entry-data.ts';
-import {
-  type Entry,
-  type EntryKind,
-  type Index,
-  lazyEntry,
-  type Position,
-  type Term,
-} from './entry.ts';
+import { EntryData } from './entry-data.ts';
+import type { Entry, EntryKind, Index, Position, Term } from './entry.ts';
+import type { LogMemory } from './log-memory.ts';
 
 /** Approximate size of an entry excluding its data, in memory and on the wire. */
 const ENTRY_OVERHEAD_BYTES = 24;
@@ -16,7 +10,18 @@ const ENTRY_OVERHEAD_BYTES = 24;
 /** A longer range of a spooled log is read entry by entry, and so never is in memory at once. */
 const EAGER_BYTES_MAX = 16_777_216;
 
-const KINDS: readonly EntryKind[] = ['normal', 'config', 'noop'];
+/** A longer range is not cached, because its objects would stay while the log is idle. */
+const MEMO_ENTRIES_MAX = 64;
+
+/** What V8's heap holds for each entry and each span, with the room by which arrays grow. */
+const INDEX_BYTES = { entry: 12, span: 64 };
+
+/** The entries from `first` up to the next span have one term and one kind. */
+interface Span {
+  readonly first: Index;
+  readonly term: Term;
+  readonly kind: EntryKind;
+}
 
 /** Returns the size of an entry, including overhead, as used for byte limits. */
 export function entryBytes(entry: Entry): number {
@@ -33,11 +38,9 @@ export class Log {
   #start: Position;
   readonly #data: EntryData;
   /** The byte position at which each entry's data ends, in log order. */
-  readonly #ends: number[] = [];
-  /** The term of each entry, in log order. */
-  readonly #terms: Term[] = [];
-  /** The kind of each entry as an index into `KINDS`, in log order. */
-  readonly #kinds: number[] = [];
+  #ends: number[] = [];
+  /** In log order. Each has an entry that is in the log. */
+  #spans: Span[] = [];
   /** Where the first entry begins in `#data`, which holds the bytes of all entries. */
   #dataStart = 0;
   /**
@@ -46,8 +49,9 @@ export class Log {
    */
   #memo: { after: Index; through: Index; entries: readonly Entry[] } | null = null;
 
-  constructor(start: Position, entries: readonly Entry[], spool: LogSpool | null = null) {
-    this.#data = new EntryData(spool);
+  constructor(start: Position, entries: readonly Entry[], memory?: LogMemory) {
+    this.#data = new EntryData(memory);
+    this.#data.onUnloaded = (): void => void (this.#memo = null);
     this.#start = start;
     this.append(entries, 0);
   }
@@ -63,18 +67,18 @@ export class Log {
   }
 
   get last(): Index {
-    return this.#start.index + this.#terms.length;
+    return this.#start.index + this.#ends.length;
   }
 
   get lastPosition(): Position {
-    const term = this.#terms.at(-1);
+    const term = this.#spans.at(-1)?.term;
     return term === undefined ? this.#start : { index: this.last, term };
   }
 
   /** Returns the term at `index`, or null if it is outside `start.index` to `last`. */
   term(index: Index): Term | null {
     if (index === this.#start.index) return this.#start.term;
-    return this.#terms[index - this.first] ?? null;
+    return index >= this.first && index <= this.last ? this.#spanAt(index).term : null;
   }
 
   /** Whether the log's entry at `position.index` has the term `position.term`. */
@@ -96,16 +100,28 @@ export class Log {
     const memo = this.#memo;
     if (memo !== null && memo.after === after && memo.through === through) return memo.entries;
     const entries: Entry[] = [];
-    const isLazy = this.#data.hasSpooled && this.bytes(after, through) > EAGER_BYTES_MAX;
+    const isSpooled = this.#data.isSpooledFrom(this.#dataEnd(after));
+    const isLazy = isSpooled && this.bytes(after, through) > EAGER_BYTES_MAX;
     for (let index = after + 1; index <= through; index++) {
-      const at = index - this.first;
-      const term = must(this.#terms[at], () => `No entry at ${index}`);
-      const kind = must(KINDS[this.#kinds[at] ?? -1], () => `Entry ${index} has no valid kind`);
-      if (isLazy) entries.push(this.#lazyEntry({ index, term, kind }));
+      const { term, kind } = this.#spanAt(index);
+      if (isLazy) entries.push(this.lazyEntry(index));
       else entries.push({ index, term, kind, data: this.#dataOf(index) });
     }
-    this.#memo = { after, through, entries };
+    if (!isSpooled && entries.length <= MEMO_ENTRIES_MAX) this.#memo = { after, through, entries };
     return entries;
+  }
+
+  /** Returns an entry that reads its data from this log at each use. */
+  lazyEntry(index: Index): Entry {
+    return new LazyEntry(index, this.#spanAt(index), this.#readLate);
+  }
+
+  /** Returns the last entry of each kind that the log has, in log order. */
+  lastOfEachKind(): Entry[] {
+    const ends = new Map<EntryKind, Index>();
+    for (const [at, { kind }] of this.#spans.entries())
+      ends.set(kind, (this.#spans[at + 1]?.first ?? this.last + 1) - 1);
+    return [...ends.values()].sort((a, b) => a - b).map((index) => this.lazyEntry(index));
   }
 
   /** Returns the total size in bytes of the entries in (after, through]. */
@@ -134,14 +150,15 @@ export class Log {
         entry.index === index + 1 && entry.term >= term,
         () => `Entry ${entry.index} of term ${entry.term} cannot follow ${index} of term ${term}`,
       );
-      end += (entry.spooled ?? entry.data).length;
-      if (entry.spooled === undefined) this.#data.append(entry.data);
-      else this.#data.appendSpooled(entry.spooled);
+      const { data, kind } = entry;
+      end += data.length;
+      this.#data.append(data);
       this.#ends.push(end);
-      this.#terms.push(entry.term);
-      this.#kinds.push(KINDS.indexOf(entry.kind));
+      if (entry.term !== term || kind !== this.#spans.at(-1)?.kind)
+        this.#spans.push({ first: entry.index, term: entry.term, kind });
       previous = entry;
     }
+    this.#countOverhead();
   }
 
   /** Removes the entries at and after `index`. */
@@ -160,7 +177,7 @@ export class Log {
     assert(term !== null, () => `Cannot compact to ${index}: the log ends at ${this.last}`);
     const dataStart = this.#dataEnd(index);
     this.#data.compact(dataStart);
-    this.#keep(index - this.#start.index, this.#terms.length);
+    this.#keep(index - this.#start.index, this.#ends.length);
     this.#dataStart = dataStart;
     this.#start = { index, term };
   }
@@ -189,17 +206,31 @@ export class Log {
     });
   }
 
-  /** See `EntryData.releaseSpooled`. */
-  releaseSpooled(): void {
-    this.#data.releaseSpooled();
+  /** For a log that was begun before the term of its start was known. */
+  setStartTerm(term: Term): void {
+    this.#start = { index: this.#start.index, term };
   }
 
-  #lazyEntry(head: Omit<Entry, 'data'>): Entry {
-    return lazyEntry(head, () => {
-      const isKept = head.index >= this.first && this.matches(head);
-      assert(isKept, () => `Entry ${head.index} has left the log`);
-      return this.#dataOf(head.index);
-    });
+  /** See `EntryData.close`. */
+  close(): void {
+    this.#data.close();
+  }
+
+  readonly #readLate = (position: Position): Uint8Array => {
+    const isKept = position.index >= this.first && this.matches(position);
+    assert(isKept, () => `Entry ${position.index} has left the log`);
+    return this.#dataOf(position.index);
+  };
+
+  #spanAt(index: Index): Span {
+    const newest = this.#spans.at(-1);
+    if (newest !== undefined && newest.first <= index) return newest;
+    return must(this.#spans[this.#findSpan(index)], () => `No entry at ${index}`);
+  }
+
+  #findSpan(index: Index): number {
+    const spans = this.#spans;
+    return lastWhere(-1, spans.length - 1, (at) => (spans[at]?.first ?? Infinity) <= index);
   }
 
   #dataOf(index: Index): Uint8Array {
@@ -208,11 +239,17 @@ export class Log {
 
   /** Keeps only the entry metadata at array offsets [from, to). */
   #keep(from: number, to: number): void {
-    for (const list of [this.#ends, this.#terms, this.#kinds]) {
-      list.length = to;
-      list.splice(0, from);
-    }
+    const firstSpan = this.#findSpan(this.first + from);
+    const lastSpan = this.#findSpan(this.first + to - 1);
+    this.#spans = from === to ? [] : this.#spans.slice(firstSpan, lastSpan + 1);
+    this.#ends = this.#ends.slice(from, to);
     this.#memo = null;
+    this.#countOverhead();
+  }
+
+  #countOverhead(): void {
+    const { entry, span } = INDEX_BYTES;
+    this.#data.countOverhead(this.#ends.length * entry + this.#spans.length * span);
   }
 
   /**
@@ -226,5 +263,24 @@ export class Log {
   #dataEnd(index: Index): number {
     if (index <= this.#start.index) return this.#dataStart;
     return must(this.#ends[index - this.first], () => `No entry at ${index}`);
+  }
+}
+
+/** A class, because a literal with a getter is many times larger and slower. Do not spread it. */
+class LazyEntry implements Entry {
+  readonly index: Index;
+  readonly term: Term;
+  readonly kind: EntryKind;
+  readonly #read: (position: Position) => Uint8Array;
+
+  constructor(index: Index, { term, kind }: Span, read: (position: Position) => Uint8Array) {
+    this.index = index;
+    this.term = term;
+    this.kind = kind;
+    this.#read = read;
+  }
+
+  get data(): Uint8Array {
+    return this.#read(this);
   }
 }

@@ -123,10 +123,16 @@ export class Raft {
     compact(this.#state, index);
   }
 
-  /** Frees the temporary files of the log, when the group is closed. */
-  releaseSpooled(): void {
-    this.#state.log.releaseSpooled();
+  /** Frees the memory and the temporary files of the log, when the group is closed. */
+  closeLog(): void {
+    this.#state.log.close();
   }
+
+  /** See `Log.throughWithin`. */
+  throughWithin(after: Index, bytesMax: number): Index {
+    return this.#state.log.throughWithin(after, bytesMax);
+  }
+
 
   /** Reports that a snapshot was received, verified and synced. Returns whether to install it. */
   snapshotReceived(mark: SnapshotMark): boolean {

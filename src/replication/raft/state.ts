@@ -5,10 +5,11 @@ import type { Random } from '../../base/pure/prng.ts';
 import { ConfigHistory } from './config-history.ts';
 import type { Config } from './config.ts';
 import type { Leadership, SnapshotMark } from './effects.ts';
-import type { LogSpool } from './entry-data.ts';
+import type { LogMemory } from './log-memory.ts';
+import { openLog, type StoredEntries } from './stored-entries.ts';
 import type { Entry, HardState, Index, Term } from './entry.ts';
 import { FollowerReads } from './follower-reads.ts';
-import { Log } from './log.ts';
+import type { Log } from './log.ts';
 import type { Settings } from './options.ts';
 import { Outbox } from './outbox.ts';
 import type { Progress } from './progress.ts';
@@ -21,7 +22,7 @@ export interface Restored {
   readonly hardState: HardState;
   /** Where the log starts; index 0, term 0 when nothing was compacted. */
   readonly mark: SnapshotMark;
-  readonly entries: readonly Entry[];
+  readonly entries: StoredEntries;
   /** The commit index last written to disk. The actual one may be higher. */
   readonly commit: Index;
   /** The last index that the state machine has applied. */
@@ -31,7 +32,7 @@ export interface Restored {
   /** Set if the log on disk is unusable. The first write then replaces it. */
   readonly replacesLog?: true;
   /** Default: the whole log stays in memory. */
-  readonly spool?: LogSpool | undefined;
+  readonly memory?: LogMemory | undefined;
 }
 
 /** State specific to the current role. It is discarded when the role changes. */
@@ -236,8 +237,9 @@ export class State {
     const { mark, entries, hardState } = restored;
     this.settings = settings;
     this.random = context.random;
-    this.log = new Log({ index: mark.index, term: mark.term }, entries, restored.spool);
-    this.configs = new ConfigHistory(mark, entries);
+    const configs = entries.filter(({ kind }) => kind === 'config');
+    this.configs = new ConfigHistory(mark, configs);
+    this.log = openLog(mark, entries, restored.memory);
     this.writes = new Writes(this.log.last);
     if (restored.replacesLog === true) this.writes.installed(mark);
     this.followerReads = new FollowerReads(context.random);

@@ -1,3 +1,4 @@
+import { PageFrames } from './frames.ts';
 import { assert } from '../../base/pure/assert.ts';
 import type { Heap } from '../wasm/files.ts';
 import { PAGE_BYTES } from './base-file.ts';
@@ -48,9 +49,12 @@ export class DetachedWriter {
   #file: DetachedFile | null = null;
 
   constructor({ reader, spillPath, memory }: DetachedWriterOptions) {
-    this.#slots = new Slots({ memory, spillPath }, new PageIndex(makeIndex()), {
+    const frames = new PageFrames(Infinity, memory);
+    const options = { frames, memoryBytes: memory.byteLength, spillPath };
+    this.#slots = new Slots(options, new PageIndex(makeIndex()), {
       evict: () => false,
       maySpill: () => true,
+      isShared: () => false,
       onSpilled: (move) => this.#draft.onSpilled(move),
       // These two callbacks free pages that were being kept for readers on other threads. There are
       // no such readers here, so the callbacks do nothing.

@@ -1,8 +1,9 @@
 import { assert } from '../../base/pure/assert.ts';
 import { DamagedPage, PAGE_BYTES } from './base-file.ts';
-import { BodyWriter } from './body.ts';
+import type { BodyWriter } from './body.ts';
+import { FRAME } from './frames.ts';
 import { pageOf } from './page-view.ts';
-import { SLOT, type SlotMove, type Slots } from './slots.ts';
+import type { SlotMove, Slots } from './slots.ts';
 
 /**
  * Each page counts as this many extra bytes toward a log entry's size limit. Applying even a tiny
@@ -27,7 +28,6 @@ export class Draft {
   pageCount = 0;
   readonly #slots: Slots;
   readonly #base: DraftBase;
-  readonly #body: BodyWriter;
   /** Maps each changed page to the slot that holds its content. */
   readonly #changed = new Map<number, number>();
   /**
@@ -48,7 +48,6 @@ export class Draft {
   constructor(slots: Slots, base: DraftBase) {
     this.#slots = slots;
     this.#base = base;
-    this.#body = new BodyWriter(slots.contents.bytes.buffer as SharedArrayBuffer);
   }
 
   /** The number of pages that were written. */
@@ -79,10 +78,9 @@ export class Draft {
 
   /** Writes `page`, copying its content from offset `at` of `from`. */
   write(page: number, from: Buffer, at: number): void {
-    const { bytes } = this.#slots.contents;
     this.#failures++;
-    const slot = this.#slotFor(page);
-    from.copy(bytes, slot * PAGE_BYTES, at, at + PAGE_BYTES);
+    const start = this.#slots.offsetOf(this.#slotFor(page));
+    from.copy(this.#slots.bytes, start, at, at + PAGE_BYTES);
     this.#failures--;
   }
 
@@ -91,8 +89,8 @@ export class Draft {
    * shared memory. The page must not have a pending change yet.
    */
   edit(page: number, isNew: boolean): number {
-    const { bytes } = this.#slots.contents;
-    const start = this.#slotFor(page) * PAGE_BYTES;
+    const start = this.#slots.offsetOf(this.#slotFor(page));
+    const { bytes } = this.#slots;
     if (isNew) bytes.fill(0, start, start + PAGE_BYTES);
     else this.#base.read((page - 1) * PAGE_BYTES, PAGE_BYTES, bytes, start);
     return start;
@@ -135,19 +133,30 @@ export class Draft {
       for (const page of this.#changed.keys()) this.#unfinished.push(page);
       this.#unfinished.sort((a, b) => b - a);
     }
+    const { body } = this.#slots.frames;
+    try {
+      this.#encode(body, bytesMax);
+    } catch (error) {
+      // All databases share the writer.
+      body.take();
+      throw error;
+    }
+    return body.take();
+  }
+
+  #encode(body: BodyWriter, bytesMax: number): void {
     const slots = this.#slots;
-    while (this.#body.length + this.#finished.length * PAGE_COST_BYTES < bytesMax) {
+    while (body.length + this.#finished.length * PAGE_COST_BYTES < bytesMax) {
       const page = this.#unfinished.pop();
       if (page === undefined) break;
       const slot = this.slotOf(page);
-      if (this.#body.add(page, this.#loadBase(page), slots.load(slot, SLOT.new))) {
+      if (body.add(page, this.#loadBase(page), slots.load(slot, FRAME.new))) {
         this.#finished.push(page);
       } else {
         this.#changed.delete(page);
         slots.free(slot);
       }
     }
-    return this.#body.take();
   }
 
   /**
@@ -180,7 +189,7 @@ export class Draft {
     );
     const slots = this.#slots;
     const old = this.slotOf(page);
-    if (old !== 0 && slots.isMemory(old)) return slots.load(old, old);
+    if (old !== 0 && slots.isMemory(old)) return old;
     const slot = slots.take(page);
     // Look up the page's previous slot again: to free memory, `take` may have moved pages to disk.
     const moved = this.slotOf(page);
@@ -192,7 +201,7 @@ export class Draft {
 
   /**
    * Loads the old content of `page`, so that the log entry can store only the difference. Returns
-   * the number of the memory slot with that content. For a new or damaged page, returns slot 0,
+   * the number of the frame with that content. For a new or damaged page, returns frame 0,
    * which holds zeros.
    *
    * Damage to the old content is not an error, because the new content cannot depend on it. If
@@ -201,16 +210,16 @@ export class Draft {
   #loadBase(page: number): number {
     if (page > this.#keptPages) return 0;
     const slot = this.#base.slotOf(page);
-    if (slot !== 0) return this.#slots.load(slot, SLOT.old);
-    const { bytes } = this.#slots.contents;
+    if (slot !== 0) return this.#slots.load(slot, FRAME.old);
+    const { bytes } = this.#slots;
     const offset = (page - 1) * PAGE_BYTES;
     try {
-      this.#base.read(offset, PAGE_BYTES, bytes, SLOT.old * PAGE_BYTES);
+      this.#base.read(offset, PAGE_BYTES, bytes, FRAME.old * PAGE_BYTES);
     } catch (error) {
       if (error instanceof DamagedPage) return 0;
       throw error;
     }
-    return SLOT.old;
+    return FRAME.old;
   }
 
   /**

@@ -27,6 +27,7 @@ const SLOTS_MAX = 2 ** 25;
  * - int32: the slot (storage location) of the page's next older version
  * - int32: the page number
  * - int32: 1 if this page content is also in the database file
+ * - int32: the frame that holds the content, if the slot is in memory
  */
 const RECORD_BYTES = 32;
 const DOUBLES = RECORD_BYTES / 8;
@@ -35,6 +36,7 @@ const RETAINING_PIN = 1;
 const OLDER = 4;
 const PAGE = 5;
 const SAVED = 6;
+const FRAME = 7;
 
 /** The shared buffers of a page index, which can be posted to other threads. */
 export interface SharedIndex {
@@ -90,7 +92,17 @@ export class PageIndex {
     return Atomics.load(this.#integers, slot * INTEGERS + OLDER);
   }
 
+  /** The frame of a memory slot that `find` has returned, or 0 if the slot is free by now. */
+  frame(slot: number): number {
+    return this.#integers[slot * INTEGERS + FRAME] ?? 0;
+  }
+
   // Only the thread that created the index may use the members below.
+
+  /** Call it after `setPage`. */
+  setFrame(slot: number, frame: number): void {
+    this.#integers[slot * INTEGERS + FRAME] = frame;
+  }
 
   /** Returns the number of the page stored in `slot`, or 0 if the slot is unused. */
   page(slot: number): number {

@@ -25,8 +25,9 @@ export class PageReader implements State {
    */
   constructor(share: SharedPages, number: number, base: BaseFile) {
     this.#pin = new ReaderPin(share.control, number);
-    this.#contents = new PageContents(share);
-    const sources = { index: new PageIndex(share), contents: this.#contents, base };
+    const index = new PageIndex(share);
+    this.#contents = new PageContents(share, index);
+    const sources = { index, contents: this.#contents, base };
     this.#view = new PageView(sources, this.#pin);
   }
 

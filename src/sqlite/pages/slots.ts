@@ -1,22 +1,17 @@
 /**
- * Allocates slots for page contents (`page-contents.ts`) from a fixed amount of memory. When memory
- * runs out, the least recently used pages move to the temporary file, or the `SlotsOwner` evicts
- * them if main.db has the same content.
- *
- * Slot 0 is a page of zeros. Slots 1 and 2 are scratch space.
+ * Allocates slots for page contents (`page-contents.ts`). When the memory slots of this database or
+ * the frames of all databases run out, the least recently used pages move to the temporary file, or
+ * the `SlotsOwner` evicts them if main.db has the same content.
  */
 
 import { assert } from '../../base/pure/assert.ts';
 import { PAGE_BYTES } from './base-file.ts';
-import { PageContents, type SharedContents } from './page-contents.ts';
+import { FIRST_FRAME, FRAME, type FrameHolder, type PageFrames } from './frames.ts';
+import { PageContents, pagesClosed, type SharedContents } from './page-contents.ts';
 import type { PageIndex } from './page-index.ts';
 
-/**
- * Slots that are never allocated. `zeros` holds a page of zeros. `old` and `new` are scratch space
- * for comparing two versions of a page.
- */
-export const SLOT = { zeros: 0, old: 1, new: 2 } as const;
-const FIRST_SLOT = 3;
+/** Slot 0 means none. Starting here, all memory slots fit into as many frames. */
+const FIRST_SLOT = FIRST_FRAME;
 
 /**
  * Fraction of page memory that is kept free by evicting pages in advance. Evicting a page does not
@@ -60,10 +55,22 @@ export interface SlotsOwner {
    * be freed, and frees those slots. A reader that takes too long has its read aborted.
    */
   forceFree(): void;
+  /** See `FrameHolder.isShared`. */
+  isShared(): boolean;
+}
+
+/** Where the slots are. */
+export interface SlotsOptions {
+  readonly frames: PageFrames;
+  /** The most that the memory slots take of the frames. */
+  readonly memoryBytes: number;
+  readonly spillPath: string;
 }
 
 /** Allocates page-sized storage slots for one database, or for one long transaction. */
-export class Slots {
+export class Slots implements FrameHolder {
+  readonly frames: PageFrames;
+  readonly share: SharedContents;
   readonly contents: PageContents;
   readonly #index: PageIndex;
   readonly #owner: SlotsOwner;
@@ -82,17 +89,31 @@ export class Slots {
   #evictionCursor: number;
   readonly #reserve: number;
   #takes = 0;
+  #isClosed = false;
 
-  constructor(share: SharedContents, index: PageIndex, owner: SlotsOwner) {
-    this.contents = new PageContents(share);
+  constructor(options: SlotsOptions, index: PageIndex, owner: SlotsOwner) {
+    const { frames, memoryBytes, spillPath } = options;
+    const memorySlots = Math.floor(memoryBytes / PAGE_BYTES);
+    this.frames = frames;
+    this.share = { frames: frames.share, memorySlots, spillPath };
+    this.contents = new PageContents(this.share, index);
     this.contents.spill.remove();
     this.#index = index;
     this.#owner = owner;
-    const { memorySlots } = this.contents;
     this.#spillEnd = memorySlots;
     this.#evictionCursor = memorySlots;
     this.#recent = new Uint8Array(memorySlots);
     this.#reserve = Math.ceil(memorySlots * RESERVE);
+    frames.holders.add(this);
+  }
+
+  /** The memory of all frames. `take` may replace it. */
+  get bytes(): Buffer {
+    return this.frames.share.bytes;
+  }
+
+  get isShared(): boolean {
+    return this.#owner.isShared();
   }
 
   /** Number of free slots in memory. */
@@ -112,6 +133,7 @@ export class Slots {
 
   /** Allocates a memory slot for a version of `page`. */
   take(page: number): number {
+    if (this.#isClosed) throw pagesClosed();
     // Prefer the memory of a saved page to memory that was never used, and so takes no space yet.
     if (this.#freeMemory.length === 0 && this.#memoryEnd > this.contents.memorySlots * CACHED)
       this.#evictSaved(TAKES_PER_EVICTION, true);
@@ -121,8 +143,10 @@ export class Slots {
     }
     if (this.freeMemory === 0) this.#owner.forceFree();
     assert(this.freeMemory > 0, () => 'Cannot free memory for another page');
+    const frame = this.frames.take();
     const slot = this.#freeMemory.pop() ?? this.#memoryEnd++;
     this.#index.setPage(slot, page);
+    this.#index.setFrame(slot, frame);
     this.#recent[slot] = 1;
     return slot;
   }
@@ -130,6 +154,7 @@ export class Slots {
   /** Frees a slot. No reader may still be using it. */
   free(slot: number): void {
     this.#index.setPage(slot, 0);
+    this.#freeFrame(slot);
     if (this.isMemory(slot)) this.#freeMemory.push(slot);
     else this.#freeSpill.push(slot);
     if (this.#freeSpill.length > 0 && this.spilled === 0) {
@@ -161,18 +186,48 @@ export class Slots {
     return slot < this.contents.memorySlots;
   }
 
-  /**
-   * Returns a memory slot that holds the content of `slot`. This is `slot` itself if it is in
-   * memory. Otherwise the content is read from disk into the slot `scratch`, which is returned.
-   */
+  /** Returns where a memory slot begins in `bytes`, and notes its use. */
+  offsetOf(slot: number): number {
+    if (this.#isClosed) throw pagesClosed();
+    this.#recent[slot] = 1;
+    return this.#index.frame(slot) * PAGE_BYTES;
+  }
+
+  /** Returns a frame with the content of `slot`: its own, or else `scratch`, read from disk. */
   load(slot: number, scratch: number): number {
-    if (this.isMemory(slot)) {
-      this.#recent[slot] = 1;
-      return slot;
-    }
-    const { bytes } = this.contents;
-    this.contents.read(slot * PAGE_BYTES, PAGE_BYTES, bytes, scratch * PAGE_BYTES);
+    if (this.isMemory(slot)) return this.offsetOf(slot) / PAGE_BYTES;
+    this.contents.read(slot * PAGE_BYTES, PAGE_BYTES, this.bytes, scratch * PAGE_BYTES);
     return scratch;
+  }
+
+  shed(count: number): void {
+    this.#sweep(this.#evictSaved(count, true), { rounds: 1 });
+  }
+
+  dropSaved(): void {
+    this.#evictSaved(this.#memoryEnd, true);
+  }
+
+  relocate(move: (frame: number) => number): void {
+    for (let slot = FIRST_SLOT; slot < this.#memoryEnd; slot++) {
+      const frame = this.#index.frame(slot);
+      if (frame !== FRAME.zeros) this.#index.setFrame(slot, move(frame));
+    }
+  }
+
+  /** Gives back all frames, and removes the temporary file. No reader may still trust a page. */
+  close(): void {
+    this.#isClosed = true;
+    this.frames.holders.delete(this);
+    for (let slot = FIRST_SLOT; slot < this.#memoryEnd; slot++) this.#freeFrame(slot);
+    this.contents.spill.remove();
+  }
+
+  #freeFrame(slot: number): void {
+    const frame = this.#index.frame(slot);
+    if (frame === FRAME.zeros) return;
+    this.#index.setFrame(slot, FRAME.zeros);
+    this.frames.free(frame);
   }
 
   /** Evicts up to `count` pages that main.db has too. Returns how many are still missing. */
@@ -191,18 +246,21 @@ export class Slots {
    * saved in the database file, and then moves the least recently used pages to the temporary file.
    */
   #refillReserve(): void {
-    const { memorySlots } = this.contents;
     this.#owner.reclaim();
-    let missing = this.#evictSaved(this.#reserve - this.freeMemory, false);
+    this.#sweep(this.#evictSaved(this.#reserve - this.freeMemory, false), { rounds: 2 });
+  }
+
+  /** Frees up to `count` slots. A round skips the recently used ones, and clears their flags. */
+  #sweep(count: number, { rounds }: { readonly rounds: number }): void {
     const victims = new Set<number>();
-    // Go through the slots up to twice. The first pass skips recently used slots and clears their
-    // flags, so that the second pass can free them.
-    for (let step = 0; step < 2 * memorySlots && missing > 0; step++) {
+    let missing = count;
+    for (let step = 0; step < rounds * (this.#memoryEnd - FIRST_SLOT) && missing > 0; step++) {
       const slot = this.#hand;
-      this.#hand = slot + 1 < memorySlots ? slot + 1 : FIRST_SLOT;
+      this.#hand = slot + 1 < this.#memoryEnd ? slot + 1 : FIRST_SLOT;
       if (this.#recent[slot] === 1) this.#recent[slot] = 0;
       else if (this.#index.page(slot) !== 0 && !victims.has(slot)) {
-        if (!this.#owner.evict(slot) && this.#owner.maySpill(slot)) victims.add(slot);
+        if (!this.#owner.maySpill(slot)) continue;
+        if (!this.#owner.evict(slot)) victims.add(slot);
         missing--;
       }
     }

@@ -66,6 +66,7 @@ export class SpillFile {
     const descriptor = this.#descriptor;
     if (descriptor === null || this.#length <= length) return false;
     this.#length = Math.max(length, this.#length - bytesMax);
+    this.#ahead = null;
     this.#aheadEnd = 0;
     this.#attempt('truncate', () => fs.ftruncateSync(descriptor, this.#length));
     return true;

@@ -1,3 +1,4 @@
+import type { PageFrames } from './frames.ts';
 import type { BaseFile } from './base-file.ts';
 
 /** Options of `PageVersions`. */
@@ -8,7 +9,9 @@ export interface PageVersionsOptions {
   readonly committed: number;
   /** Temporary file for pages that do not fit in memory. An existing file is removed. */
   readonly spillPath: string;
-  /** Bytes of memory to reserve for pages. Only the part in use takes physical memory. */
+  /** The memory that the databases share. Default: memory of its own. */
+  readonly frames?: PageFrames;
+  /** The most that this database takes of it. */
   readonly memoryBytes: number;
   /** When the temporary file exceeds this size, the oldest reads are aborted to free space. */
   readonly spillBytesMax: number;

@@ -1,6 +1,6 @@
 import { assert } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
-import { mapSharedMemory } from '../../base/system/memory.ts';
+import { PageFrames } from './frames.ts';
 import type { Heap } from '../wasm/files.ts';
 import { type BaseFile, DamagedPage, PAGE_BYTES } from './base-file.ts';
 import { BodyReader, isBody } from './body.ts';
@@ -97,23 +97,19 @@ export class PageVersions {
   #changes = 0;
 
   constructor(options: PageVersionsOptions) {
-    const { base, committed, spillPath, memoryBytes, spillBytesMax } = options;
-    this.share = {
-      ...makeIndex(),
-      memory: mapSharedMemory(Math.floor(memoryBytes / PAGE_BYTES) * PAGE_BYTES),
-      spillPath,
-      control: this.readers.control,
-    };
+    const { base, committed, spillBytesMax, frames = new PageFrames(Infinity) } = options;
     this.#base = base;
-    this.#index = new PageIndex(this.share);
-    this.#slots = new Slots(this.share, this.#index, {
+    this.#index = new PageIndex(makeIndex());
+    this.#slots = new Slots({ ...options, frames }, this.#index, {
       reclaim: () => this.#reclaim(),
       evict: (slot) => this.#evict(slot),
       // Every transaction reads page 1.
       maySpill: (slot) => slot !== this.#index.head(1),
       onSpilled: (move) => this.#onSpilled(move),
       forceFree: () => this.#pruner.forceFree(),
+      isShared: () => this.readers.hasOtherThreads,
     });
+    this.share = { ...this.#index.share, ...this.#slots.share, control: this.readers.control };
     const { contents } = this.#slots;
     this.#pruner = new Pruner({ index: this.#index, readers: this.readers, slots: this.#slots });
     const sources = { index: this.#index, contents, base };
@@ -206,7 +202,8 @@ export class PageVersions {
     try {
       while (!reader.isAtEnd) {
         reader.next();
-        reader.apply(this.#slots.contents.bytes, draft.edit(reader.page, reader.isNew));
+        const start = draft.edit(reader.page, reader.isNew);
+ reader.apply(this.#slots.bytes, start);
       }
       const first = draft.slotOf(1);
       if (first !== 0 && this.#pageCountIn(first) > PAGES_MAX) {
@@ -363,7 +360,7 @@ export class PageVersions {
     if (page > this.#base.pageCount || this.#pruner.pins.find(page, 0, oldest) === -1) return;
     const slot = this.#slots.take(page);
     try {
-      this.#base.read(page, this.#slots.contents.bytes, slot * PAGE_BYTES);
+      this.#base.read(page, this.#slots.bytes, this.#slots.offsetOf(slot));
     } catch (error) {
       this.#slots.free(slot);
       if (!(error instanceof DamagedPage)) throw error;
@@ -427,9 +424,10 @@ export class PageVersions {
     return this.#slots.trim();
   }
 
-  /** Removes the temporary file. */
+  /** Frees the memory and the temporary file. Reads in progress fail. */
   close(): void {
-    this.#slots.contents.spill.remove();
+    this.readers.revoke(0, Number.POSITIVE_INFINITY);
+    this.#slots.close();
   }
 
   /** The newest state, committed or not. */

@@ -1,3 +1,4 @@
+import { discardEntries } from '../../raft/stored-entries.ts';
 import { assert } from '../../../base/pure/assert.ts';
 import type { GroupId } from '../../../base/pure/ids.ts';
 import { problemsOf } from '../../../base/pure/problems/list.ts';
@@ -79,6 +80,7 @@ export function makeReplica(parts: ReplicaParts): MadeReplica {
     journal.flush();
   }
   const core = makeCore(parts, start.restored);
+  if (start.lost !== null) discardEntries(parts.restored?.entries);
   const handoff = core.protocol === 'raft' ? handoffOf(ports, group) : null;
   const send = (message: CoreMessage): void => {
     if (message.kind === 'version-query') measures.versionQueries++;
@@ -147,9 +149,8 @@ function makeCore({ group, options, ports, chains }: ReplicaParts, restored: Res
     leases,
     ...SENDING,
   });
-  // A witness shortens its log without regard to transactions.
-  const spool = isWitness(options, group) ? undefined : ports.journal.spool;
-  const start = [{ ...restored, spool }, ports.random, ports.clock.now()] as const;
+  const memory = ports.journal.logMemory;
+  const start = [{ ...restored, memory }, ports.random, ports.clock.now()] as const;
   if (!chains.has(group)) return new Raft(settings, ...start);
   const timing = { retryMs: heartbeatIntervalMs, patienceMs: 2 * electionTimeoutMs };
   return new Chain({ ...settings, incarnation, ...timing }, ...start);
