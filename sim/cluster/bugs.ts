@@ -20,6 +20,7 @@ import { KEEP_FREE_BUGS } from './keep-free/bugs.ts';
 import { LIFECYCLE_BUGS } from './lifecycle/bugs.ts';
 import { LOSS_BUGS } from './losses/bugs.ts';
 import { MANAGE_BUGS } from './manage/bugs.ts';
+import { MEMORY_BUGS } from './memory/bugs.ts';
 import { PROBLEM_BUGS } from './problems/bugs.ts';
 import { RECOVERY_BUGS } from './recovery/bugs.ts';
 import { REDUNDANCY_BUGS } from './redundancy/bugs.ts';
@@ -70,6 +71,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   ...LIFECYCLE_BUGS,
   ...FAILOVER_BUGS,
   ...MANAGE_BUGS,
+  ...MEMORY_BUGS,
   ...CLAIMS_BUGS,
   ...LOSS_BUGS,
   ...RESCUE_BUGS,

@@ -285,7 +285,10 @@ export class Machine {
       journal: {
         segmentBytes: 65_536,
         sync,
-        ...(this.#world.plan.hasLargeCommits && { logMemoryBytes: 8192 }),
+        logMemory: {
+          allBytes: this.#world.plan.memory?.logs ?? 2 ** 30,
+          eachBytes: this.#world.plan.hasLargeCommits ? 8192 : Infinity,
+        },
       },
       // A node that was away must often take a snapshot of the database that replicas follow.
       ...(this.#world.plan.replicas && { trailingBytes: 512 }),

@@ -174,6 +174,8 @@ export interface Plan {
   readonly hasWriters?: true;
   /** Commits of a few pages count as large, other calls overtake them, and logs are spooled. */
   readonly hasLargeCommits?: true;
+  /** The bytes that each node has for all logs, and for all recent pages. Default: plenty. */
+  readonly memory?: Readonly<Record<'logs' | 'pages', number>>;
   /** Gives the volume clients of the proxy, which holds answers with or without `--gate`. */
   readonly proxy?: 'hold' | 'gate';
   /** The volume's setting, unless that is `strict`. */

@@ -4,6 +4,7 @@ import type { Message } from '../../src/cluster/targets/envelopes.ts';
 import type { Target } from '../../src/cluster/targets/target.ts';
 import type { SqlPort } from '../../src/database/open.ts';
 import type { NodePorts } from '../../src/node/assemble.ts';
+import { PageFrames } from '../../src/sqlite/pages/frames.ts';
 import { PageCache } from '../../src/sqlite/pages/page-cache.ts';
 import { type MachineClock, SimulatedClock } from '../common/clock.ts';
 import type { MachineDisk } from '../common/disk.ts';
@@ -70,6 +71,7 @@ function sqlOf(
   return {
     random,
     pageMemoryBytes: 1_048_576,
+    pageFrames: new PageFrames(world.plan.memory?.pages ?? Infinity),
     pageCache: new PageCache({ bytes: 65_536, fileBytesMin: 0 }),
     spillPath: (path) => `${directory}/${lifetime.serial}${path.replaceAll('/', '-')}`,
     copiedScriptBytes: COPIED_SCRIPT_BYTES,

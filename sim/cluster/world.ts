@@ -58,6 +58,7 @@ export type Invariant =
   | 'stream'
   | 'survival'
   | 'witness'
+  | 'memory'
   | 'undo'
   | 'users'
   | 'proxy'

@@ -116,9 +116,9 @@ export class NodeProcess {
     const { mutation } = this.#environment;
     const node = this.#node;
     for (const participant of node.participants)
-      this.#checkRecovered(participant, ports.restored(participant.group.id));
+      this.#checkRecovered(participant, unpacked(ports.restored(participant.group.id)));
     const watched = watchJournal(node.participants, ports.journal);
-    const found = ports.restored(CLUSTER_GROUP);
+    const found = unpacked(ports.restored(CLUSTER_GROUP));
     const mutated = mutation?.restored === undefined ? found : mutation.restored(found, node);
     return {
       ...ports,
@@ -132,7 +132,7 @@ export class NodeProcess {
   }
 
   /** Checks a group's recovered state against the writes that were reported as durable. */
-  #checkRecovered(participant: Participant, found: RestoredGroup | null): void {
+  #checkRecovered(participant: Participant, found: ReturnType<typeof unpacked>): void {
     const { count, trace } = this.#environment;
     const { group, watched } = participant;
     if (found !== null && found.recovering !== null) {
@@ -357,4 +357,16 @@ export class NodeProcess {
     };
     return { ...silentLogger, warn };
   }
+}
+
+/** The checks keep entries for longer than the log does. */
+function unpacked(log: RestoredGroup | null) {
+  if (log === null) return null;
+  const entries = [...log.entries].map(({ index, term, kind, data }) => ({
+    index,
+    term,
+    kind,
+    data,
+  }));
+  return { ...log, entries };
 }

@@ -1,12 +1,12 @@
 import { dirname } from 'node:path';
 
-import { PageFrames } from '../sqlite/pages/frames.ts';
 import type { Disk } from '../base/disk/disk.ts';
 import type { Clock } from '../base/pure/clock.ts';
 import type { Logger } from '../base/pure/logger.ts';
 import { hasRoomForThread } from '../base/system/memory-watch.ts';
 import { memoryShare, pageCacheBytes, pageFramesBytes } from '../base/system/memory.ts';
 import type { FunctionsFile } from '../sqlite/functions/declare.ts';
+import { PageFrames } from '../sqlite/pages/frames.ts';
 import { MainFile } from '../sqlite/pages/main-file.ts';
 import { PageCache } from '../sqlite/pages/page-cache.ts';
 import type { TimeZone } from '../sqlite/wasm/system.ts';

@@ -11,6 +11,7 @@ import { DISK_STORIES } from '../disks/story.ts';
 import { FAILOVER_STORIES } from '../failover/stories.ts';
 import { KEEP_FREE_STORIES } from '../keep-free/stories.ts';
 import { MANAGE_STORIES } from '../manage/stories.ts';
+import { MEMORY_STORIES } from '../memory/stories.ts';
 import { RECOVERY_STORIES } from '../recovery/stories.ts';
 import { REDUNDANCY_STORIES } from '../redundancy/stories.ts';
 import { LAST_COPY_STORIES } from '../renewal/last-copy.ts';
@@ -44,6 +45,7 @@ export const STORIES: readonly Story[] = [
   ...ARCHIVE_STORIES,
   BROWSE_STORY,
   ...MANAGE_STORIES,
+  ...MEMORY_STORIES,
   ...CLAIMS_STORIES,
   ...RESCUE_STORIES,
   ...KEEP_FREE_STORIES,

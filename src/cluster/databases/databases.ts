@@ -20,6 +20,7 @@ import type { Named } from '../control/agent.ts';
 import { publishReadings } from '../control/clock-publisher.ts';
 import { checkpointEarly } from '../control/early-checkpoints.ts';
 import { isOnAllNodes } from '../control/first-copies.ts';
+import { keepUpMemory } from '../control/memory-upkeep.ts';
 import type { DatabaseNode } from '../local/database-node.ts';
 import { logCopiesOf, logsOf, type NodeLogs } from '../local/node-logs.ts';
 import type {
@@ -171,6 +172,7 @@ export class NodeDatabases implements DatabaseRegistry {
     }
     publishReadings(member);
     checkpointEarly(member);
+    keepUpMemory(member);
     member.agent.start(catalog);
     return member;
   }

@@ -74,7 +74,7 @@ export class DatabaseNode {
   readonly clock: ClusterClock;
   readonly uploads: UploadParts;
   readonly wholeCopies: WholeCopies;
-  readonly thresholds: Pick<typeof THREADED_SQL, 'copiedScriptBytes' | 'copiedFileBytes'>;
+  readonly thresholds: typeof THREADED_SQL;
   readonly history: HistoryStore;
   readonly blobs: NodeBlobs;
   readonly rules: DatabaseRules;
@@ -457,8 +457,8 @@ export class DatabaseNode {
 
   /** Returns the metrics of this node and of its databases. */
   report(nameOf: ReportParts['nameOf']): NodeReport {
-    const threads = this.#pool.count;
-    return reportOf({ node: this.#node, machines: this.#machines, threads, nameOf });
+    const sql = { threads: this.#pool.count, frames: this.thresholds.pageFrames };
+    return reportOf({ node: this.#node, machines: this.#machines, ...sql, nameOf });
   }
 
   /** Removes this node from its cluster. Call `stop` afterwards. @throws {QuorliteError} */

@@ -11,8 +11,8 @@ import type { NodeHost } from '../../replication/host/node-host.ts';
 import { CLUSTER_GROUP, type StoredData } from '../../replication/host/node-ports.ts';
 import type { OpenedNode } from '../../replication/host/open-node.ts';
 import type { Config } from '../../replication/raft/config.ts';
-import type { StoredEntries } from '../../replication/raft/stored-entries.ts';
 import type { Position } from '../../replication/raft/entry.ts';
+import type { StoredEntries } from '../../replication/raft/stored-entries.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
 import { INDEX_GAP } from './log-indexes.ts';
 

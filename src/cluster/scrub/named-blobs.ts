@@ -85,7 +85,9 @@ async function listHandoff(
 function logOf({ node }: ScrubParts, group: GroupId): readonly Entry[] {
   const { groups } = node.host;
   const core = groups.replica(group)?.core;
-  return core?.entries(core.first - 1, core.last) ?? [...(groups.all.get(group)?.log?.entries ?? [])];
+  return (
+    core?.entries(core.first - 1, core.last) ?? [...(groups.all.get(group)?.log?.entries ?? [])]
+  );
 }
 
 async function readStates(

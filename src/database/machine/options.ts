@@ -1,9 +1,9 @@
-import type { PageFrames } from '../../sqlite/pages/frames.ts';
 import type { Caller } from '../../base/pure/caller.ts';
 import type { Clock, Dating } from '../../base/pure/clock.ts';
 import type { QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import type { SqlRules } from '../../sqlite/execute/rules.ts';
+import type { PageFrames } from '../../sqlite/pages/frames.ts';
 import type { MainFile } from '../../sqlite/pages/main-file.ts';
 import type { PageVersions } from '../../sqlite/pages/versions.ts';
 import type { DatabaseLimits } from '../../sqlite/request/database-settings.ts';

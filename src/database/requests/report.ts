@@ -4,6 +4,7 @@ import type { OpenedNode } from '../../replication/host/open-node.ts';
 import type { Role } from '../../replication/raft/effects.ts';
 import type { Measures } from '../../replication/replica/measures.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
+import type { PageFrames } from '../../sqlite/pages/frames.ts';
 import type { DatabaseMachine } from '../machine/machine.ts';
 
 /** Maximum number of databases listed in a metrics report. This keeps the report small. */
@@ -32,6 +33,8 @@ export interface NodeReport {
   readonly identityProblems: readonly { readonly kind: string; readonly subject: string }[];
   /** The number of worker threads in use. */
   readonly threads: number;
+  /** The memory of all logs and of all recent pages: now, and at its most. */
+  readonly memory: Readonly<Record<'logs' | 'pages', MemorySizes>>;
   /** The number of cluster members. */
   readonly members: number;
   /** The number of peers that are connected to this node. */
@@ -54,6 +57,8 @@ export interface NodeReport {
   /** The databases of which this node has no current copy, at most `REPORTED_MAX`. */
   readonly lacking: readonly string[];
 }
+
+type MemorySizes = Readonly<Record<'bytes' | 'peakBytes', number>>;
 
 /** The metrics of one database that is in memory. */
 export interface DatabaseReport {
@@ -99,12 +104,13 @@ export interface ReportParts {
   readonly machines: ReadonlyMap<GroupId, DatabaseMachine>;
   /** The number of worker threads. */
   readonly threads: number;
+  readonly frames: PageFrames;
   /** Returns the name of a group's database, or null if it has none. */
   readonly nameOf: (group: GroupId) => string | null;
 }
 
 /** Collects the metrics of a node and of the databases that it currently has in memory. */
-export function reportOf({ node, machines, threads, nameOf }: ReportParts): NodeReport {
+export function reportOf({ node, machines, threads, frames, nameOf }: ReportParts): NodeReport {
   const { host, storage, space, calls, transport } = node;
   const named = (groups: readonly GroupId[]): (readonly [GroupId, string])[] =>
     groups.flatMap((group) => {
@@ -141,6 +147,7 @@ export function reportOf({ node, machines, threads, nameOf }: ReportParts): Node
     syncWaitedMs: node.disks.waitedMs,
     identityProblems: host.identity.problems,
     threads,
+    memory: { logs: sizesOf(storage.journal.logMemory), pages: sizesOf(frames) },
     members: host.config.members.length,
     connected: transport.connected().length,
     calls: calls.outstanding,
@@ -170,4 +177,8 @@ function replicaReport(replica: Replica): Omit<DatabaseReport, 'name' | 'bytes'>
     requestsWaiting: replica.waiting,
     behind: progress.map(({ id, match }) => ({ member: id, entries: lagOf(match) })),
   };
+}
+
+function sizesOf({ bytes, peakBytes }: MemorySizes): MemorySizes {
+  return { bytes, peakBytes };
 }

@@ -465,7 +465,7 @@ function openOn(thread: Thread, queue: Queue): void {
   if (queue.database === null) return;
   const { versions, main, directory } = queue.database;
   const known = open.get(queue);
-  const reader = known ?? versions.readers.add();
+  const reader = known ?? versions.readers.addThread();
   open.delete(queue);
   open.set(queue, reader);
   if (known !== undefined) return;

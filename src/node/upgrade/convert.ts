@@ -142,7 +142,7 @@ function makeCandidate(options: ConvertOptions, log: RecoveredGroup | null): Rep
   if (disk.exists(`${path}/databases/main/diverged.json`)) {
     return { kind: 'unusable', reason: 'its database differs from that of the majority' };
   }
-  const tail = { start: mark?.index ?? 0, entries };
+  const tail = { start: mark?.index ?? 0, entries: [...entries] };
   const replayed = replayCopy(options, `${path}/databases/main/main.db`, tail);
   if (replayed.kind !== 'unusable' || mark === null) return replayed;
   // The node may have been killed while it installed a snapshot. The JSON file is written last.

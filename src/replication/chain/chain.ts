@@ -178,6 +178,11 @@ export class Chain {
     this.#state.log.close();
   }
 
+  /** This log's part of `LogMemory.overheadBytes`. */
+  get logOverheadBytes(): number {
+    return this.#state.log.overheadBytes;
+  }
+
   /** See `Log.throughWithin`. */
   throughWithin(after: Index, bytesMax: number): Index {
     return this.#state.log.throughWithin(after, bytesMax);

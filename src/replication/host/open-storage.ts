@@ -1,4 +1,3 @@
-import { discardEntries } from '../raft/stored-entries.ts';
 import type { Disk } from '../../base/disk/disk.ts';
 import { decodeText } from '../../base/pure/bytes.ts';
 import type { Clock } from '../../base/pure/clock.ts';
@@ -8,6 +7,7 @@ import type { Logger } from '../../base/pure/logger.ts';
 import type { Random } from '../../base/pure/prng.ts';
 import { DataDirectory } from '../journal/directory.ts';
 import { Journal, JOURNAL_DEFAULTS } from '../journal/journal.ts';
+import { discardEntries } from '../raft/stored-entries.ts';
 import type { DirectoryPort, RestoredGroup } from './node-ports.ts';
 
 /** Options of `openStorage`. The caller must hold the lock on the data directory. */

@@ -1,7 +1,7 @@
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { SnapshotMark } from '../raft/effects.ts';
-import type { StoredEntries } from '../raft/stored-entries.ts';
 import type { HardState, Index } from '../raft/entry.ts';
+import type { StoredEntries } from '../raft/stored-entries.ts';
 import type { Change } from './ledger.ts';
 import type { Meta } from './meta.ts';
 import type { GroupSummary } from './record.ts';

@@ -1,7 +1,7 @@
-import type { LogMemoryLimits } from '../raft/log-memory.ts';
 import type { Disk } from '../../base/disk/disk.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import type { QuorliteError } from '../../base/pure/errors.ts';
+import type { LogMemoryLimits } from '../raft/log-memory.ts';
 import type { Identity } from './segment.ts';
 import type { SyncMode } from './sync-policy.ts';
 

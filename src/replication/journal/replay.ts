@@ -1,6 +1,6 @@
 import type { GroupId } from '../../base/pure/ids.ts';
-import { type LogMemory, unlimitedMemory } from '../raft/log-memory.ts';
 import type { Index } from '../raft/entry.ts';
+import { type LogMemory, unlimitedMemory } from '../raft/log-memory.ts';
 import { type Frame, FRAME_COPIED, frameBytes } from './frame.ts';
 import { GroupLog } from './group-log.ts';
 import type { Ledger } from './ledger.ts';

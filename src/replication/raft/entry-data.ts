@@ -51,6 +51,11 @@ export class EntryData {
     this.#memory = memory;
   }
 
+  /** The result of the last `countOverhead`. */
+  get overheadBytes(): number {
+    return this.#overheadBytes;
+  }
+
   /** Whether a view of the data from position `start` on may have to read a file. */
   isSpooledFrom(start: number): boolean {
     if (this.#unspooled.size === this.#parts.length) return false;

@@ -70,6 +70,10 @@ export class Log {
     return this.#start.index + this.#ends.length;
   }
 
+  get overheadBytes(): number {
+    return this.#data.overheadBytes;
+  }
+
   get lastPosition(): Position {
     const term = this.#spans.at(-1)?.term;
     return term === undefined ? this.#start : { index: this.last, term };
@@ -101,10 +105,10 @@ export class Log {
     if (memo !== null && memo.after === after && memo.through === through) return memo.entries;
     const entries: Entry[] = [];
     const isSpooled = this.#data.isSpooledFrom(this.#dataEnd(after));
-    const isLazy = isSpooled && this.bytes(after, through) > EAGER_BYTES_MAX;
+    const isLong = through > after + 1 && this.bytes(after, through) > EAGER_BYTES_MAX;
     for (let index = after + 1; index <= through; index++) {
       const { term, kind } = this.#spanAt(index);
-      if (isLazy) entries.push(this.lazyEntry(index));
+      if (isSpooled && isLong) entries.push(this.lazyEntry(index));
       else entries.push({ index, term, kind, data: this.#dataOf(index) });
     }
     if (!isSpooled && entries.length <= MEMO_ENTRIES_MAX) this.#memo = { after, through, entries };

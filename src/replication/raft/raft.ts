@@ -128,11 +128,15 @@ export class Raft {
     this.#state.log.close();
   }
 
+  /** This log's part of `LogMemory.overheadBytes`. */
+  get logOverheadBytes(): number {
+    return this.#state.log.overheadBytes;
+  }
+
   /** See `Log.throughWithin`. */
   throughWithin(after: Index, bytesMax: number): Index {
     return this.#state.log.throughWithin(after, bytesMax);
   }
-
 
   /** Reports that a snapshot was received, verified and synced. Returns whether to install it. */
   snapshotReceived(mark: SnapshotMark): boolean {

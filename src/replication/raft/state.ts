@@ -5,16 +5,16 @@ import type { Random } from '../../base/pure/prng.ts';
 import { ConfigHistory } from './config-history.ts';
 import type { Config } from './config.ts';
 import type { Leadership, SnapshotMark } from './effects.ts';
-import type { LogMemory } from './log-memory.ts';
-import { openLog, type StoredEntries } from './stored-entries.ts';
 import type { Entry, HardState, Index, Term } from './entry.ts';
 import { FollowerReads } from './follower-reads.ts';
+import type { LogMemory } from './log-memory.ts';
 import type { Log } from './log.ts';
 import type { Settings } from './options.ts';
 import { Outbox } from './outbox.ts';
 import type { Progress } from './progress.ts';
 import { isJoint, isVoter } from './quorum.ts';
 import type { ReadRounds } from './read-rounds.ts';
+import { openLog, type StoredEntries } from './stored-entries.ts';
 import { Writes } from './writes.ts';
 
 /** The durable state that a node reads from disk at startup. */

@@ -87,6 +87,15 @@ function writeNode(out: Exposition, node: NodeReport): void {
   out.write('quorlite_checkpoints_total', measures.checkpoints);
   out.write('quorlite_log_compactions_total', measures.compactions);
   out.write('quorlite_threads', node.threads);
+  const memory = Object.entries(node.memory);
+  out.write(
+    'quorlite_write_memory_bytes',
+    memory.map(([kind, { bytes }]) => [{ kind }, bytes]),
+  );
+  out.write(
+    'quorlite_write_memory_peak_bytes',
+    memory.map(([kind, { peakBytes }]) => [{ kind }, peakBytes]),
+  );
   out.write('quorlite_databases', [
     [{ state: 'awake' }, node.databasesAwake],
     [{ state: 'asleep' }, node.databases - node.databasesAwake],

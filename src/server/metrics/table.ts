@@ -92,7 +92,7 @@ export const METRICS = {
   quorlite_raft_last_index: ['gauge', 'Index of the last log entry.'],
   quorlite_raft_commit_index: ['gauge', 'Index of the last committed log entry.'],
   quorlite_raft_applied_index: ['gauge', 'Index of the last log entry visible to reads.'],
-  quorlite_log_bytes: ['gauge', 'Size of the log entries held in memory.'],
+  quorlite_log_bytes: ['gauge', 'Size of the log entries, in memory or in temporary files.'],
   quorlite_writes_waiting: [
     'gauge',
     'Writes that are queued, executing, or waiting for replication.',
@@ -304,6 +304,11 @@ export const METRICS = {
   process_cpu_seconds_total: ['counter', 'CPU time used by the process.'],
   process_resident_memory_bytes: ['gauge', 'Resident memory.'],
   quorlite_memory_budget_bytes: ['gauge', 'The memory budget of the node and its mounts.'],
+  quorlite_write_memory_bytes: [
+    'gauge',
+    'Memory of all logs and of all recently changed pages, by kind. Together they get an eighth of the budget.',
+  ],
+  quorlite_write_memory_peak_bytes: ['gauge', 'The most of that memory since the start, by kind.'],
   quorlite_mount_memory_bytes: ['gauge', 'Memory of all mount processes, without the program.'],
   process_start_time_seconds: ['gauge', 'Start time of the process, in seconds since 1970.'],
   nodejs_heap_size_total_bytes: ['gauge', 'Total JavaScript heap size.'],

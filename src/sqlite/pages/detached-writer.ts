@@ -1,8 +1,8 @@
-import { PageFrames } from './frames.ts';
 import { assert } from '../../base/pure/assert.ts';
 import type { Heap } from '../wasm/files.ts';
 import { PAGE_BYTES } from './base-file.ts';
 import { Draft } from './draft.ts';
+import { PageFrames } from './frames.ts';
 import { PageIndex, makeIndex } from './page-index.ts';
 import type { PageReader } from './page-reader.ts';
 import { DETACHED_SETTINGS, type FixedSettings } from './settings.ts';

@@ -204,7 +204,7 @@ export class Hammer {
     const workerData: ReaderTask = {
       module: this.#module,
       share: versions.share,
-      number: versions.readers.add(),
+      number: versions.readers.addThread(),
       file: file.share,
       stop: this.#stop,
       checks,

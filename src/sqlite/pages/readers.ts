@@ -74,6 +74,18 @@ export class Readers {
   readonly #doubles = new Float64Array(this.control);
   /** Reader numbers that are in use. */
   readonly #numbers: number[] = [];
+  readonly #onOtherThreads = new Set<number>();
+
+  get hasOtherThreads(): boolean {
+    return this.#onOtherThreads.size > 0;
+  }
+
+  /** Like `add`, for a reader that gets the pages by `postMessage`. */
+  addThread(): number {
+    const number = this.add();
+    this.#onOtherThreads.add(number);
+    return number;
+  }
 
   /** Registers a new reader and returns its number. */
   add(): number {
@@ -87,6 +99,7 @@ export class Readers {
   /** Unregisters a reader that has stopped, and releases the version and page it was reading. */
   remove(number: number): void {
     this.#numbers.splice(this.#numbers.indexOf(number), 1);
+    this.#onOtherThreads.delete(number);
     const line = lineOf(number);
     Atomics.store(this.#words, line * LINE_WORDS + TRANSACTION, 0);
     Atomics.store(this.#words, line * LINE_WORDS + LOOKUP, 0);

@@ -1,5 +1,5 @@
-import type { PageFrames } from './frames.ts';
 import type { BaseFile } from './base-file.ts';
+import type { PageFrames } from './frames.ts';
 
 /** Options of `PageVersions`. */
 export interface PageVersionsOptions {
@@ -15,4 +15,13 @@ export interface PageVersionsOptions {
   readonly memoryBytes: number;
   /** When the temporary file exceeds this size, the oldest reads are aborted to free space. */
   readonly spillBytesMax: number;
+}
+
+/** Statistics for deciding whether a checkpoint is due. */
+export interface PageUsage {
+  /** Number of pages whose newest committed version is not in `main.db` yet. */
+  readonly unsavedPages: number;
+  /** The fraction of page memory that is in use, from 0 to 1. */
+  readonly memoryShare: number;
+  readonly spilledBytes: number;
 }

@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { after, test } from 'node:test';
 
 import { PAGE_BYTES } from './base-file.ts';
 import { BodyWriter } from './body.ts';
+import { PageFrames } from './frames.ts';
 import { PageReader } from './page-reader.ts';
 import { ReaderPin } from './readers.ts';
 import { TestFile, checkpoint } from './test-file.suite.ts';
@@ -20,8 +21,9 @@ class Pages {
   readonly versions: PageVersions;
   #saved = 0;
 
-  constructor({ memoryPages = 64, spillPagesMax = 1000 } = {}) {
+  constructor({ memoryPages = 64, spillPagesMax = 1000, frames = new PageFrames(Infinity) } = {}) {
     this.versions = new PageVersions({
+      frames,
       base: this.file,
       committed: 0,
       spillPath: `${this.file.share.path}-spill`,
@@ -59,9 +61,9 @@ class Pages {
   /** The number of pages in use, counting those in memory and those spilled to a temporary file. */
   get used(): number {
     const { memoryShare, spilledBytes } = this.versions.usage;
-    const { memory } = this.versions.share;
+    const { memorySlots } = this.versions.share;
     // Do not count the three pages that are always in use: one of zeros and two of scratch space.
-    return Math.round((memoryShare * memory.byteLength + spilledBytes) / PAGE_BYTES) - 3;
+    return Math.round(memoryShare * memorySlots + spilledBytes / PAGE_BYTES) - 3;
   }
 
   /** The byte that fills `page` as of `version`. */
@@ -347,4 +349,58 @@ test('reset() discards all versions, and open readers fail', () => {
   assert.equal(pages.used, 0);
   pages.commit(51, 1, [2]);
   assert.equal(pages.byteAt(2), 1);
+});
+
+function pagesUpTo(last: number): number[] {
+  return Array.from({ length: last - 1 }, (_, at) => at + 2);
+}
+
+test('databases share their frames, and idle ones make room for one that is written', () => {
+  const frames = new PageFrames(64 * PAGE_BYTES);
+  const all = Array.from({ length: 10 }, () => new Pages({ frames }));
+  for (const [at, pages] of all.entries()) pages.commit(1, at + 1, pagesUpTo(20));
+  const busy = new Pages({ frames });
+  for (let version = 1; version < 10; version++) busy.commit(version, 99, pagesUpTo(20));
+  assert.equal(frames.peakBytes, 64 * PAGE_BYTES);
+  assert.equal(busy.versions.usage.spilledBytes, 0);
+  for (const [at, pages] of all.entries())
+    for (const page of pagesUpTo(20)) assert.equal(pages.byteAt(page), at + 1);
+});
+
+test('pages exceed the shared limit if the disk takes none', () => {
+  const pages = new Pages({ frames: new PageFrames(8 * PAGE_BYTES) });
+  rmSync(dirname(pages.file.share.path), { recursive: true });
+  pages.commit(1, 7, pagesUpTo(20));
+  for (const page of pagesUpTo(20)) assert.equal(pages.byteAt(page), 7);
+});
+
+test('a closed database never shows the pages of the next owner of its frames', () => {
+  const frames = new PageFrames(Infinity);
+  const closed = new Pages({ frames });
+  closed.commit(1, 1, [2]);
+  const reader = closed.reader();
+  reader.begin();
+  closed.versions.close();
+  new Pages({ frames }).commit(1, 2, [2]);
+  assert.equal(frames.bytes, 5 * PAGE_BYTES);
+  assert.throws(() => read(reader, 2), { code: 'timeout' });
+  assert.throws(() => closed.byteAt(2), { code: 'moved' });
+});
+
+test('the frames of a burst are given back, once no other thread has them', () => {
+  const frames = new PageFrames(Infinity);
+  const large = new Pages({ frames, memoryPages: 2000 });
+  const small = new Pages({ frames });
+  const reader = small.reader();
+  large.commit(1, 1, pagesUpTo(1000), 1000);
+  small.commit(1, 2, [2]);
+  large.checkpoint();
+  const thread = small.versions.readers.addThread();
+  assert.deepEqual([frames.shrink(), frames.shrink()], [false, false]);
+  small.versions.readers.remove(thread);
+  assert.ok(frames.shrink());
+  assert.equal(frames.bytes, 6 * PAGE_BYTES);
+  small.commit(2, 3, [3]);
+  reader.begin();
+  assert.deepEqual([read(reader, 2), read(reader, 3), large.byteAt(900)], [2, 3, 1]);
 });

@@ -1,11 +1,11 @@
 import { assert } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
-import { PageFrames } from './frames.ts';
 import type { Heap } from '../wasm/files.ts';
 import { type BaseFile, DamagedPage, PAGE_BYTES } from './base-file.ts';
 import { BodyReader, isBody } from './body.ts';
 import { CutPages } from './cut-pages.ts';
 import { Draft } from './draft.ts';
+import { PageFrames } from './frames.ts';
 import type { SharedContents } from './page-contents.ts';
 import { PAGES_MAX, PageIndex, type SharedIndex, makeIndex } from './page-index.ts';
 import { NO_GUARD, PageView } from './page-view.ts';
@@ -15,21 +15,12 @@ import { type KeptState, ReaderPin, Readers, type State } from './readers.ts';
 import type { RecentCommits } from './recent-commits.ts';
 import { WRITER_SETTINGS } from './settings.ts';
 import { type SlotMove, Slots } from './slots.ts';
-import type { PageVersionsOptions } from './versions-options.ts';
+import type { PageUsage, PageVersionsOptions } from './versions-options.ts';
 import { WriterFile } from './writer-file.ts';
 
 /** The data that another thread needs to read page versions; it can be sent with `postMessage`. */
 export interface SharedPages extends SharedIndex, SharedContents {
   readonly control: SharedArrayBuffer;
-}
-
-/** Statistics for deciding whether a checkpoint is due. */
-export interface PageUsage {
-  /** Number of pages whose newest committed version is not in `main.db` yet. */
-  readonly unsavedPages: number;
-  /** The fraction of page memory that is in use, from 0 to 1. */
-  readonly memoryShare: number;
-  readonly spilledBytes: number;
 }
 
 /** The pages that one log entry changed, with the resulting database version and page count. */
@@ -203,7 +194,7 @@ export class PageVersions {
       while (!reader.isAtEnd) {
         reader.next();
         const start = draft.edit(reader.page, reader.isNew);
- reader.apply(this.#slots.bytes, start);
+        reader.apply(this.#slots.bytes, start);
       }
       const first = draft.slotOf(1);
       if (first !== 0 && this.#pageCountIn(first) > PAGES_MAX) {

@@ -1,4 +1,3 @@
-import { discardEntries } from '../../raft/stored-entries.ts';
 import { assert } from '../../../base/pure/assert.ts';
 import type { GroupId } from '../../../base/pure/ids.ts';
 import { problemsOf } from '../../../base/pure/problems/list.ts';
@@ -12,6 +11,7 @@ import type { Leadership, SnapshotMark, SnapshotRequest } from '../../raft/effec
 import type { Index } from '../../raft/entry.ts';
 import { completeOptions } from '../../raft/options.ts';
 import { Raft, type Restored } from '../../raft/raft.ts';
+import { discardEntries } from '../../raft/stored-entries.ts';
 import { PERSIST_DEFAULT } from '../../replica/compaction.ts';
 import type { Core, CoreMessage } from '../../replica/core.ts';
 import type { Machine } from '../../replica/machine.ts';

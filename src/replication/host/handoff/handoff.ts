@@ -61,6 +61,9 @@ const COMPACTION_ANSWER_MS = 250;
 
 /** How often the witness asks what it may delete, and how long it waits for the answers. */
 const REVIEW_MS = 500;
+
+/** How much of a log is read at a time. The rest may be in temporary files. */
+const READ_BYTES_MAX = 8_388_608;
 const REVIEW_ANSWER_MS = 5000;
 
 /** The blobs of deleted entries are collected within this time. */
@@ -219,10 +222,11 @@ export class Handoff {
     if (this.#store.gapOf(group) === after && !this.#voters.isCatchingUp) return false;
     if (this.#space().freeBytes - core.logBytes(after) < FREE_BYTES.writes) return false;
     const previous = { index: after, term: must(core.term(after), () => `No term at ${after}`) };
-    const run = { previous, entries: core.entries(after, through) };
+    const end = Math.min(through, core.throughWithin(after, READ_BYTES_MAX));
+    const run = { previous, entries: core.entries(after, end) };
     try {
       yield* this.#store.append(group, run, (entry) => this.#attachedBytesOf(group, entry));
-      return true;
+      return end === through || (yield* this.#write(replica, { safe: end, through }));
     } catch (error) {
       if (hasCode(error, 'disk-full')) return false;
       throw error;

@@ -1,0 +1,55 @@
+/** Other stories on nodes with so little memory that most entries and pages are in files. */
+
+import { must } from '../../../src/base/pure/assert.ts';
+import type { Cluster } from '../cluster.ts';
+import { drawFaults, drawQuiet } from '../draw-plan.ts';
+import type { Plan } from '../plan.ts';
+import type { States } from '../states.ts';
+import { CLIENT_STORIES } from '../stories/clients.ts';
+import { VOLUME_STORIES } from '../stories/volumes.ts';
+import { type Story, variant } from '../story.ts';
+import { SURVIVAL_STORIES } from '../survival/stories.ts';
+import { tellWork } from '../work.ts';
+
+const LOOK_MS = 100;
+
+/** One entry may be larger than this, and a disk may be full, so the limits are not checked. */
+const TINY: Partial<Plan> = { memory: { logs: 16_384, pages: 49_152 } };
+const SMALL = { logs: 98_304, pages: 98_304 };
+
+/** The stories of little memory. */
+export const MEMORY_STORIES: readonly Story[] = [
+  variant({ plan: drawQuiet, script: workWithinLimits }, 'memory/limits', (draw) => ({
+    clients: ['in-place', 'ledger', 'swaps', 'recorded'],
+    workMs: 8000,
+    thinkMs: 50,
+    hasChains: true,
+    memory: SMALL,
+    faults: drawFaults(draw, ['power', 'blackout'], { count: 3, untilMs: 8000, longestMs: 1000 }),
+  })),
+  { ...variant(named(CLIENT_STORIES, 'mixed'), 'memory/mixed', TINY), weight: 25 },
+  { ...variant(named(VOLUME_STORIES, 'volume/large'), 'memory/volume', TINY), weight: 10 },
+  variant(named(SURVIVAL_STORIES, 'survival/restarts'), 'memory/witness', TINY),
+];
+
+/** No node's metrics may ever show more than the limits. */
+function workWithinLimits(cluster: Cluster, states: States): Promise<void> {
+  const { world } = cluster;
+  const look = (): void => {
+    for (const { running } of cluster.members) {
+      const report = running && states.partsOf(running)?.node.report(() => null);
+      for (const kind of ['logs', 'pages'] as const) {
+        const bytes = report?.memory[kind].peakBytes ?? 0;
+        if (bytes > SMALL[kind]) world.violate('memory', `the ${kind} have taken ${bytes} bytes`);
+      }
+    }
+    world.clock.after(LOOK_MS, look);
+  };
+  look();
+  return tellWork(cluster, states);
+}
+
+function named(stories: readonly Story[], name: string): Story {
+  const story = stories.find((one) => one.name === name);
+  return must(story, () => `There is no story ${name}`);
+}
