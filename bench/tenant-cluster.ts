@@ -26,19 +26,21 @@ interface Status {
 export class TenantCluster implements AsyncDisposable {
   readonly root: string = mkdtempSync(join(tmpdir(), 'quorlite-tenants-'));
   readonly nodes: readonly number[] = [0, 1, 2];
+  readonly script: string;
   readonly #ports: readonly number[];
   readonly #flags: Flags;
   readonly #programs = new Map<number, Program>();
   readonly #clients = new Map<string, Quorlite>();
 
-  constructor(ports: readonly number[], flags: Flags | null) {
+  constructor(ports: readonly number[], flags: Flags | null, build: string) {
+    this.script = join(build, 'dist/cli/main.js');
     this.#flags = flags ?? { archive: `file://${this.root}/archive` };
     this.#ports = ports;
   }
 
-  /** With `flags`, the nodes get those instead of an archive. */
-  static async start(flags: Flags | null = null): Promise<TenantCluster> {
-    const cluster = new TenantCluster(await findFreePorts(6), flags);
+  /** With `flags`, the nodes get those instead of an archive. `build` is the package's folder. */
+  static async start(flags: Flags | null = null, build: string = ROOT): Promise<TenantCluster> {
+    const cluster = new TenantCluster(await findFreePorts(6), flags, build);
     mkdirSync(`${cluster.root}/archive`);
     await Promise.all(cluster.nodes.map((at) => cluster.restart(at)));
     return cluster;
@@ -70,8 +72,7 @@ export class TenantCluster implements AsyncDisposable {
       'log-level': 'warn',
     };
     const words = Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
-    const script = join(ROOT, 'dist/cli/main.js');
-    this.#programs.set(at, new Program(['serve', ...words], '', { script }));
+    this.#programs.set(at, new Program(['serve', ...words], '', { script: this.script }));
     await until(() => this.#answers(at, '/readyz'));
   }
 
@@ -116,6 +117,19 @@ export class TenantCluster implements AsyncDisposable {
     return this.nodes
       .filter((at) => this.#programs.has(at))
       .map((at) => Number(pattern.exec(this.#proc(at, 'status'))?.[1]) >> 10);
+  }
+
+  /** What a node has sent to its disk, without files that it has deleted in time. */
+  writtenMib(at: number): number {
+    const [written = 0, cancelled = 0] = this.#proc(at, 'io').match(/(?<=write_bytes: )\d+/g) ?? [];
+    return Math.round((Number(written) - Number(cancelled)) / 2 ** 20);
+  }
+
+  /** Returns the values of one of a node's metrics. */
+  async series(at: number, name: string): Promise<number[]> {
+    const text = await (await fetch(`${this.#url(at)}/metrics`)).text();
+    const lines = text.matchAll(new RegExp(`^${name}(?:\\{.*\\})? (\\S+)`, 'gm'));
+    return [...lines].map((line) => Number(line[1]));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

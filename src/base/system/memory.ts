@@ -37,6 +37,9 @@ type Share =
   | 'logOfRequest'
   | 'logInMemory'
   | 'logsAndPages'
+  | 'history'
+  | 'changes'
+  | 'backlogs'
   | 'scratch';
 
 const SHARES: Readonly<Record<Share, readonly [divisor: number, max: number]>> = {
@@ -75,6 +78,11 @@ const SHARES: Readonly<Record<Share, readonly [divisor: number, max: number]>> =
   logInMemory: [12, 48 * MIB],
   /** The logs and the recent pages of all databases. More go to disk. */
   logsAndPages: [8, 2048 * MIB],
+  /** The entries that wait for the history's files, and the changed rows for a checkpoint. */
+  history: [128, 64 * MIB],
+  changes: [32, 512 * MIB],
+  /** What no majority has yet of all volumes. Beyond it, each queue shrinks to its minimum. */
+  backlogs: [16, Infinity],
   /** The WALs and journals that all mounts keep in memory. More go to disk. */
   scratch: [8, Infinity],
 };

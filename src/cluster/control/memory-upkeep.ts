@@ -6,6 +6,7 @@
 
 import type { GroupId } from '../../base/pure/ids.ts';
 import { releaseSharedMemory } from '../../base/system/memory-watch.ts';
+import { memoryShare } from '../../base/system/memory.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
 import type { Parts } from './parts.ts';
 
@@ -38,6 +39,15 @@ export function keepUpMemory(parts: Parts): void {
   });
 }
 
+/** A kind of memory that is short, and that a cut frees. */
+interface Shortage {
+  readonly bytesOf: (replica: Replica) => number;
+  /** A database with less is left alone. */
+  readonly bytesMin: number;
+  /** Whether temporary files take the excess. If not, it is worth any checkpoint. */
+  readonly isSpooled: boolean;
+}
+
 class LogCuts {
   readonly #parts: Parts;
   readonly #retryAt = new WeakMap<Replica, number>();
@@ -47,35 +57,44 @@ class LogCuts {
     this.#parts = parts;
   }
 
-  /** Visits the databases in memory only while it is short. */
   look(): void {
-    const { node, clock, scope } = this.#parts;
-    const { bytes, overheadBytes, limits } = node.opened.storage.journal.logMemory;
-    const isCrowded = overheadBytes > CROWDED_FROM * limits.allBytes;
-    if (!isCrowded && bytes <= SHORT_FROM * limits.allBytes) return;
-    if (scope.isStopped || node.opened.disks.hangs) return;
+    if (this.#parts.node.opened.disks.hangs) return;
     for (const replica of this.#cutting) if (replica.isClosed) this.#cutting.delete(replica);
-    for (const replica of this.#longestFirst(isCrowded)) {
-      if (this.#cutting.size === CUTS_MAX) return;
-      this.#retryAt.set(replica, clock.now() + RETRY_MS);
-      // No file takes the overhead, so it is worth any checkpoint.
-      if (isCrowded || this.#checkpointBytes(replica.group) <= replica.logBytes) this.#cut(replica);
-    }
+    for (const shortage of this.#shortages()) this.#relieve(shortage);
   }
 
-  #longestFirst(isCrowded: boolean): Replica[] {
+  *#shortages(): Generator<Shortage> {
+    const { opened, machines, host } = this.#parts.node;
+    const { bytes, overheadBytes, limits } = opened.storage.journal.logMemory;
+    const halfOfMean = (sum: number): number => sum / host.groups.awake / 2;
+    if (overheadBytes > CROWDED_FROM * limits.allBytes) {
+      const bytesOf = ({ core }: Replica): number => core.logOverheadBytes;
+      yield { bytesOf, bytesMin: halfOfMean(overheadBytes), isSpooled: false };
+    }
+    const rowBytes = machines.values().reduce((sum, { changes }) => sum + changes.unsavedBytes, 0);
+    if (rowBytes > memoryShare('changes')) {
+      const bytesOf = ({ group }: Replica): number =>
+        machines.get(group)?.changes.unsavedBytes ?? 0;
+      yield { bytesOf, bytesMin: halfOfMean(rowBytes), isSpooled: false };
+    }
+    if (bytes > SHORT_FROM * limits.allBytes)
+      yield { bytesOf: ({ logBytes }) => logBytes, bytesMin: CUT_BYTES_MIN, isSpooled: true };
+  }
+
+  #relieve({ bytesOf, bytesMin, isSpooled }: Shortage): void {
     const { node, clock } = this.#parts;
     const { groups } = node.host;
-    const replicas = groups.awakeIds.flatMap((group) => groups.replica(group) ?? []);
-    const sizeOf = ({ core, logBytes }: Replica): number =>
-      isCrowded ? core.logOverheadBytes : logBytes;
-    const { overheadBytes } = node.opened.storage.journal.logMemory;
-    // The catalog's log and those that have not opened count too, and are not cut here.
-    const sizeMin = isCrowded ? overheadBytes / replicas.length / 2 : CUT_BYTES_MIN;
-    return replicas
-      .filter((one) => sizeOf(one) >= sizeMin && !this.#cutting.has(one))
+    const largestFirst = groups.awakeIds
+      .flatMap((group) => groups.replica(group) ?? [])
+      .filter((one) => bytesOf(one) >= bytesMin && !this.#cutting.has(one))
       .filter((one) => clock.now() >= (this.#retryAt.get(one) ?? 0))
-      .sort((a, b) => sizeOf(b) - sizeOf(a));
+      .sort((a, b) => bytesOf(b) - bytesOf(a));
+    for (const replica of largestFirst) {
+      if (this.#cutting.size === CUTS_MAX) return;
+      this.#retryAt.set(replica, clock.now() + RETRY_MS);
+      if (!isSpooled || this.#checkpointBytes(replica.group) <= replica.logBytes)
+        this.#cut(replica);
+    }
   }
 
   /** A checkpoint writes each page twice. A witness has no pages. */
@@ -89,7 +108,7 @@ class LogCuts {
     this.#cutting.add(replica);
     replica.compact(Math.min(trailingBytes, TRAILING_SHARE * logBytes), () => {
       this.#cutting.delete(replica);
-      if (replica.logBytes > logBytes / 2) return;
+      if (replica.logBytes >= logBytes / 2) return;
       this.#retryAt.delete(replica);
       this.#parts.scope.after(0, () => this.look());
     });

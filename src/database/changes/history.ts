@@ -10,6 +10,9 @@ import type { ChangeRecord } from './record.ts';
  */
 const PART_BYTES = 1_048_576;
 
+/** The objects of a record take about this much memory. */
+const RECORD_OVERHEAD_BYTES = 320;
+
 /** The retention limits of a change history. */
 export interface HistoryLimits {
   /** Whether changes are still being recorded. */
@@ -27,6 +30,8 @@ export interface HistoryLimits {
  * history is discarded, and the history begins again with the next entry.
  */
 export class ChangeHistory {
+  /** The memory of the changes that are not written to files yet. */
+  unsavedBytes = 0;
   readonly #place: HistoryPlace;
   readonly #handOver: () => void;
   #files: ChangeFiles;
@@ -69,7 +74,11 @@ export class ChangeHistory {
   /** Adds the changes of one transaction, whose last log entry is `through`. */
   add(records: readonly ChangeRecord[], through: Index): void {
     if (through <= this.#through) return;
-    for (const record of records) if (record.index > this.#through) this.#recent.push(record);
+    for (const record of records) {
+      if (record.index <= this.#through) continue;
+      this.#recent.push(record);
+      this.unsavedBytes += memoryOf(record);
+    }
     for (const record of records)
       if (record.index >= this.#saved && record !== records.at(-1))
         this.#continued.add(record.index);
@@ -79,6 +88,7 @@ export class ChangeHistory {
   /** Discards all recorded changes. Recording continues with the log entry that follows `index`. */
   begin(index: Index): void {
     this.#restarts++;
+    this.unsavedBytes = 0;
     if (this.#recent.length > 0) this.#recent = [];
     if (this.#continued.size > 0) this.#continued.clear();
     if (this.#files.after !== null) this.#files.clear();
@@ -121,6 +131,7 @@ export class ChangeHistory {
       yield* this.#files.append(part, this.#saved, { isLast, isInTransaction, maxBytes });
       if (restarts !== this.#restarts) return;
       this.#recent.splice(0, part.records.length);
+      for (const record of part.records) this.unsavedBytes -= memoryOf(record);
       this.#saved = part.through;
       for (const index of this.#continued) if (index < this.#saved) this.#continued.delete(index);
     }
@@ -149,4 +160,8 @@ export class ChangeHistory {
     const recent = this.#recent;
     return lastWhere(0, recent.length, (at) => at === 0 || (recent[at - 1]?.index ?? 0) <= index);
   }
+}
+
+function memoryOf({ bytes }: ChangeRecord): number {
+  return bytes.length + RECORD_OVERHEAD_BYTES;
 }

@@ -37,7 +37,9 @@ export class KeptChanges {
   take(index: Index, { clockMs, drops, ends, isChange, rows }: Step): void {
     if (drops) this.#discard();
     if (rows === null) this.#isUnknown ||= isChange;
-    else if (rows.bytes.length > 0) this.#parts.push({ index, clockMs, ...rows });
+    // A view would keep a buffer in memory that the log has given up.
+    else if (rows.bytes.length > 0)
+      this.#parts.push({ index, clockMs, ...rows, bytes: new Uint8Array(rows.bytes) });
     if (!ends) return;
     if (this.#isUnknown) this.#history.begin(index);
     else this.#history.add(this.#parts, index);
@@ -68,6 +70,11 @@ export class KeptChanges {
   /** The changes that are saved. */
   get files(): ChangeHistory['files'] {
     return this.#history.files;
+  }
+
+  /** The memory that the next checkpoint frees. */
+  get unsavedBytes(): number {
+    return this.#history.unsavedBytes;
   }
 
   /** Whether the database records its changed rows. */

@@ -20,6 +20,9 @@ import type { HistoryStore } from './store.ts';
 /** How many pages are compared in one turn of the event loop. They fill at most one block. */
 const PAGES_PER_TURN = BLOCK_BYTES / PAGE_BYTES;
 
+/** The objects of a waiting entry take about this much memory. */
+const ENTRY_OVERHEAD_BYTES = 320;
+
 /** A database as of its last checkpoint. */
 export interface SavedPages extends BaseFile {
   readonly mark: StateMark | null;
@@ -46,7 +49,6 @@ export class Recorder {
   readonly #syncing: TaskMutex;
   /** The state before the entries in `#pending`. */
   #flushed: Point;
-  /** These share their bytes with the log. */
   #pending: KeptEntry[] = [];
   #bytes = 0;
 
@@ -70,10 +72,13 @@ export class Recorder {
     const isUrgent = state.header !== this.last.header;
     // The first entry gets a block of its own, which tells when the history begins.
     const isFirst = this.last.index === 0;
-    this.#pending.push(entry);
     this.#bytes += entry.data.length;
+    const isDue = this.#bytes >= BLOCK_BYTES || isUrgent || isFirst;
+    // A view would keep a buffer in memory that the log has given up.
+    this.#pending.push(isDue ? entry : { index: entry.index, data: new Uint8Array(entry.data) });
     this.last = state;
-    if (this.#bytes >= BLOCK_BYTES || isUrgent || isFirst) this.flush();
+    if (isDue) this.flush();
+    else this.#store.unflushed.add(this, entry.data.length + ENTRY_OVERHEAD_BYTES);
     // The log is deleted next, and no checkpoint comes before that.
     if (isUrgent && state.header?.isSealed === true) this.sealSynced = finished(this.#sync());
   }
@@ -89,8 +94,14 @@ export class Recorder {
     const [entries, from] = [this.#pending, this.#flushed];
     if (entries.length === 0) return;
     [this.#pending, this.#bytes, this.#flushed] = [[], 0, this.last];
+    this.#store.unflushed.remove(this);
     if (this.#store.records(this.group))
       this.#store.append(this.group, encodeEntries(from, this.last, entries));
+  }
+
+  /** The log still has the waiting entries, so they are not written. */
+  close(): void {
+    this.#store.unflushed.remove(this);
   }
 
   /** Makes durable what leads back from `change` to the present `main.db`. */

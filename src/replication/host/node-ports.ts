@@ -8,7 +8,7 @@ import type { Calls } from '../peer/calls.ts';
 import type { Transport } from '../peer/transport.ts';
 import type { Member } from '../raft/config.ts';
 import type { SnapshotMark, Write } from '../raft/effects.ts';
-import type { Entry, HardState, Index } from '../raft/entry.ts';
+import type { HardState, Index } from '../raft/entry.ts';
 import type { LogMemory } from '../raft/log-memory.ts';
 import type { StoredEntries } from '../raft/stored-entries.ts';
 import type { PersistOptions } from '../replica/compaction.ts';

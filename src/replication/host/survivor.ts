@@ -8,7 +8,7 @@ import { markHandled } from '../../base/system/failures.ts';
 import { SystemClock, SystemRandom } from '../../base/system/system.ts';
 import { SnapshotStore } from '../journal/snapshots.ts';
 import type { Config } from '../raft/config.ts';
-import type { Entry } from '../raft/entry.ts';
+import type { StoredEntries } from '../raft/stored-entries.ts';
 import type { Machine } from '../replica/machine.ts';
 import { configIn, membersIn } from './groups/hosted-group.ts';
 import { CLUSTER_GROUP } from './node-ports.ts';
@@ -33,7 +33,7 @@ export interface SurvivorOptions<M extends Machine> {
   /** Reads the catalog, which lists all databases. */
   readonly readNames: (catalog: M) => Promise<ReadonlyMap<GroupId, Listed>>;
   /** Returns the time of the last write in a closed database, if there is one, or in its log. */
-  readonly lastWriteMsOf: (machine: M | null, log: readonly Entry[]) => number;
+  readonly lastWriteMsOf: (machine: M | null, log: StoredEntries) => number;
   /** Runs when the former members can no longer connect. Returns the groups as they then are. */
   readonly prepare: (
     stored: StoredNode,

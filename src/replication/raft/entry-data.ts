@@ -14,6 +14,9 @@ const BUFFER_BYTES_MIN = 4_096;
 const BUFFER_BYTES_MAX = 262_144;
 const ADOPTED_SHARE_MIN = 7 / 8;
 
+/** So many buffers fit into the node's limit, because each log leaves one partly empty. */
+const BUFFERS_MIN = 512;
+
 /** The objects of a part, spooled or not, take about this much of V8's heap. */
 const PART_OVERHEAD_BYTES = 768;
 
@@ -123,7 +126,8 @@ export class EntryData {
   #addPart(data: Uint8Array): void {
     const { length } = data;
     const last = this.#parts.at(-1)?.length ?? 0;
-    const size = Math.min(Math.max(BUFFER_BYTES_MIN, 2 * last), BUFFER_BYTES_MAX);
+    const sizeMax = Math.min(BUFFER_BYTES_MAX, this.#memory.limits.allBytes / BUFFERS_MIN);
+    const size = Math.max(BUFFER_BYTES_MIN, Math.min(2 * last, Math.floor(sizeMax)));
     const isAdopted =
       length >= BUFFER_BYTES_MAX && length >= ADOPTED_SHARE_MIN * data.buffer.byteLength;
     const bytes = isAdopted ? data : new Uint8Array(Math.max(size, length));

@@ -3,7 +3,7 @@ import type { SpooledBytes } from '../../base/pure/spooled.ts';
 /** Data always gets this part of the limit, so that new entries are not spooled at once. */
 const DATA_SHARE_MIN = 1 / 4;
 
-/** Overhead grows between two calls of `makeRoom`. This part of the limit is left for it. */
+/** `makeRoom` frees this part of the limit too, so that growing overhead seldom has to call it. */
 const MARGIN = 1 / 32;
 
 /** Writes the data of one log to temporary files. Returns null if the disk cannot take it. */
@@ -53,6 +53,7 @@ export class LogMemory {
 
   /** Counts more overhead, or less if `bytes` is negative. */
   addOverhead(bytes: number): void {
+    if (bytes > 0 && this.#isFullWith(bytes)) this.makeRoom(bytes);
     this.#overheadBytes += bytes;
     this.peakBytes = Math.max(this.peakBytes, this.bytes);
   }
@@ -79,6 +80,11 @@ export class LogMemory {
     this.#buffers.delete(buffer);
     this.#dataBytes -= bytes;
     return bytes;
+  }
+
+  /** Once the limit is exceeded, the disk is asked again only for a new buffer. */
+  #isFullWith(bytes: number): boolean {
+    return this.bytes <= this.limits.allBytes && this.bytes + bytes > this.limits.allBytes;
   }
 }
 

@@ -5,7 +5,7 @@ import type { Random } from '../../base/pure/prng.ts';
 import { ConfigHistory } from './config-history.ts';
 import type { Config } from './config.ts';
 import type { Leadership, SnapshotMark } from './effects.ts';
-import type { Entry, HardState, Index, Term } from './entry.ts';
+import type { HardState, Index, Term } from './entry.ts';
 import { FollowerReads } from './follower-reads.ts';
 import type { LogMemory } from './log-memory.ts';
 import type { Log } from './log.ts';

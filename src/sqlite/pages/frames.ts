@@ -34,7 +34,7 @@ export interface SharedFrames {
 export interface FrameHolder {
   /** Whether another thread may read its frames. */
   readonly isShared: boolean;
-  /** Frees up to `count` frames that it has not used lately. @throws {QuorliteError} */
+  /** Frees about `count` frames that it has not used lately. @throws {QuorliteError} */
   shed(count: number): void;
   /** Frees the frames whose pages `main.db` has too. */
   dropSaved(): void;

@@ -201,7 +201,9 @@ export class Slots implements FrameHolder {
   }
 
   shed(count: number): void {
-    this.#sweep(this.#evictSaved(count, true), { rounds: 1 });
+    const missing = this.#evictSaved(count, true);
+    // The sweep also counts the one page that may not move.
+    if (missing > 0) this.#sweep(missing + 1, { rounds: 1 });
   }
 
   dropSaved(): void {
@@ -259,8 +261,7 @@ export class Slots implements FrameHolder {
       this.#hand = slot + 1 < this.#memoryEnd ? slot + 1 : FIRST_SLOT;
       if (this.#recent[slot] === 1) this.#recent[slot] = 0;
       else if (this.#index.page(slot) !== 0 && !victims.has(slot)) {
-        if (!this.#owner.maySpill(slot)) continue;
-        if (!this.#owner.evict(slot)) victims.add(slot);
+        if (!this.#owner.evict(slot) && this.#owner.maySpill(slot)) victims.add(slot);
         missing--;
       }
     }

@@ -4,13 +4,13 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 
 import { silentLogger } from '../../base/pure/logger.ts';
 import { ManualClock } from '../../base/pure/manual-clock.ts';
+import { memoryShare } from '../../base/system/memory.ts';
 import { Scope } from '../../base/system/scope.ts';
 import { PIECE_BYTES } from '../core/protocol.ts';
 import { Shipper } from './shipper.ts';
 
 /** A shipper whose shipments reach a majority only when the test says so. */
-function setUp() {
-  const clock = new ManualClock();
+function setUp(clock = new ManualClock()) {
   const scope = new Scope({ clock, logger: silentLogger });
   const sent: string[] = [];
   let sending = Promise.withResolvers<void>();
@@ -114,4 +114,16 @@ test('a shipment stays open for its own 50 ms, also soon after another one', asy
   assert.deepEqual(sent, ['a']);
   clock.advance(1);
   assert.deepEqual(sent, ['a', 'b']);
+});
+
+test('a long queue is full sooner while all queues of its node exceed their limit', () => {
+  const other = setUp();
+  const { shipper, add } = setUp(other.clock);
+  other.add('a', memoryShare('backlogs'));
+  add('b', 3 * PIECE_BYTES);
+  assert.equal(shipper.isFull, false);
+  add('c');
+  assert.equal(shipper.isFull, true);
+  other.scope.stop();
+  assert.equal(shipper.isFull, false);
 });
