@@ -4,7 +4,7 @@
 
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { setImmediate } from 'node:timers/promises';
+import { setImmediate, setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 
 import { checkout } from '../scripts/release/checkout.ts';
@@ -17,8 +17,12 @@ import { outputOf, startServer, untilLogged } from './volume/testbed/programs.ts
 const MIB = 1_048_576;
 const LIMIT_MIB = 64;
 const FLAGS = { memory: '512MiB', 'election-timeout': '3s' };
-const COMMIT_BYTES = 64_000;
-const SAMPLES = 10;
+const WRITERS = 30;
+const UPDATE = 'UPDATE note SET body = randomblob(4000) WHERE i <= 32';
+const COMMIT_BYTES = 128_000;
+/** Each database gets its commits in this many bursts. A client reads it meanwhile. */
+const ROUNDS = 2;
+const READ_PAUSE_MS = 300;
 const FILL = `CREATE TABLE note AS WITH n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n LIMIT 48)
   SELECT i, zeroblob(4000) AS body FROM n`;
 
@@ -35,7 +39,7 @@ const { values } = parseArgs({
 });
 const count = Number(values.databases);
 const volumes = Number(values.volumes);
-const rounds = Math.ceil((Number(values.megabytes) * 1e6) / COMMIT_BYTES);
+const commits = Math.ceil((Number(values.megabytes) * 1e6) / COMMIT_BYTES / ROUNDS);
 const earlier = values.against === undefined ? null : await checkout(values.against);
 isolate();
 if (!(await measure('this', ROOT))) process.exitCode = 1;
@@ -46,20 +50,9 @@ async function measure(name: string, root: string): Promise<boolean> {
   await using stack = new AsyncDisposableStack();
   const cluster = stack.use(await TenantCluster.start(FLAGS, root));
   const execute = await (volumes === 0 ? createTenants(cluster) : createFiles(stack, cluster));
-  await inTurns(count, 8, (at) => execute(at, FILL));
   const startedMs = performance.now();
   const cpuMs = cluster.cpuMs();
-  let peaks = [0, 0, 0];
-  let refused = 0;
-  for (let left = rounds - 1; left >= 0; left--) {
-    const update = `UPDATE note SET body = randomblob(4000) WHERE i % 3 = ${left % 3}`;
-    await inTurns(count, 8, async (at) => (await execute(at, update)) || refused++);
-    for (const url of cluster.urls) if (!(await post(`${url}/db/query`, 'SELECT 1'))) refused++;
-    if (left % Math.ceil(rounds / SAMPLES) > 0) continue;
-    peaks = await Promise.all(
-      peaks.map(async (peak, at) => Math.max(peak, await mibOf(cluster, at))),
-    );
-  }
+  const { refused, peaks } = await age(cluster, execute);
   const cpu = `${((cluster.cpuMs() - cpuMs) / 1000).toFixed(0)} s of CPU`;
   const checkpoints = sum(await cluster.series(2, 'quorlite_checkpoints_total'));
   console.log(`${name}: ${secondsSince(startedMs)}, ${cpu}, ${refused} refused`);
@@ -71,6 +64,29 @@ async function measure(name: string, root: string): Promise<boolean> {
   const replayed = await mibOf(cluster, 2);
   console.log(`  after its restart: ${replayed} MiB, ${cluster.memory('VmHWM')[2]} resident`);
   return refused === 0 && Math.max(replayed, ...peaks) <= LIMIT_MIB;
+}
+
+async function age(cluster: TenantCluster, execute: Execute) {
+  const found = { refused: 0, peaks: [0, 0, 0], isDone: false };
+  const note = (isTaken: boolean): void => void (found.refused += Number(!isTaken));
+  const reads = cluster.urls.map((url) => `${url}/db/query?level=none`);
+  const read = async (): Promise<void> => {
+    for (; !found.isDone; await delay(READ_PAUSE_MS))
+      await inTurns(reads.length, 64, (at) => post(String(reads[at]), 'SELECT 1').then(note));
+  };
+  const reading = read();
+  for (let round = 0; round < ROUNDS; round++) {
+    await inTurns(count, WRITERS, async (at) => {
+      if (round === 0) note(await execute(at, FILL));
+      if (round === 0 && volumes === 0) reads.push(`${reads[0]}&db=tenant${at}`);
+      for (let commit = 0; commit < commits; commit++) note(await execute(at, UPDATE));
+    });
+    for (const [at, peak] of found.peaks.entries())
+      found.peaks[at] = Math.max(peak, await mibOf(cluster, at));
+  }
+  found.isDone = true;
+  await reading;
+  return found;
 }
 
 /** Release 0.7 shows no pages, and the logs of only some databases, which stand for all. */
@@ -110,7 +126,7 @@ async function createFiles(stack: AsyncDisposableStack, cluster: TenantCluster):
   });
   return async (at, sql) => {
     must(files[at], () => `No file ${at}`).exec(sql);
-    // Lets `fetch` notice the connections that the nodes have closed.
+    // Lets the reads go on.
     return await setImmediate(true);
   };
 }
