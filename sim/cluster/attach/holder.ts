@@ -87,6 +87,11 @@ export class Holder implements Held {
     return this.#use((programs) => programs.perform((recording) => addRow(recording, bytes)));
   }
 
+  /** What `df` shows as available. */
+  get roomBytes(): number {
+    return this.#parts.store.account.report.bytes;
+  }
+
   perform(program: Program): Promise<boolean> {
     const draw = this.#parts.world.drawFor(`program ${this.#parts.world.now}`);
     return this.#use((programs) => programs.perform((recording) => program(recording, draw)));

@@ -3,12 +3,17 @@
 import { FREE_BYTES } from '../../../src/base/disk/free-space.ts';
 import { must } from '../../../src/base/pure/assert.ts';
 import { recordsOf } from '../../../src/volume/tables/databases.ts';
+import { StagedCommit } from '../../../src/volume/tables/staged-commit.ts';
+import { intercept } from '../intercept.ts';
+import type { Machine } from '../machine.ts';
 import { LARGE_LIMITS } from '../volume/large.ts';
 import type { Holder } from './holder.ts';
 import { type AttachScene, valueOf } from './scene.ts';
 
 /** A request to a dead leader may first time out. */
 const COMMIT_MS = 60_000;
+
+const LOAD_BYTES = 2_000_000;
 
 /** The script, for two voters, a witness and a replica. */
 export async function stageWithoutVote(scene: AttachScene): Promise<void> {
@@ -37,6 +42,46 @@ export async function stageWithoutVote(scene: AttachScene): Promise<void> {
   await scene.pause(15_000);
   await scene.expectCommit(valueOf(await scene.attach(second, 'wiki')));
   for (const machine of [first, replica]) machine.start();
+}
+
+/** A load works with little room. A staged commit keeps its room from the volumes of all nodes. */
+export async function shareRoom(scene: AttachScene): Promise<void> {
+  const { first, hosts, world } = scene;
+  const holderOf = async (volume: string, machine: Machine): Promise<Holder> => {
+    await scene.create(volume);
+    return valueOf(await scene.attach(machine, volume));
+  };
+  const holder = await holderOf('wiki', first);
+  const others = [await holderOf('near', first), await holderOf('far', scene.otherThan(first))];
+  holder.limits = LARGE_LIMITS;
+  await scene.expectCommit(holder);
+  for (const { disk } of hosts)
+    disk.capacity = { bytes: FREE_BYTES.sqliteFiles + 4 * LOAD_BYTES, counts: () => false };
+  await world.sleep(5000);
+  const sent = Promise.withResolvers<void>();
+  using _slow = intercept(
+    StagedCommit.prototype,
+    'shorten',
+    (shorten) =>
+      async function (this: StagedCommit, partsMax) {
+        await sent.promise;
+        await shorten.call(this, partsMax);
+      },
+  );
+  const isLoaded = await Promise.race([holder.commit(LOAD_BYTES), world.sleep(COMMIT_MS)]);
+  scene.expect(isLoaded === true, 'a load was refused, or staged without the room for that');
+  for (const { disk } of hosts) disk.capacity = null;
+  await world.sleep(5000);
+  const before = holder.roomBytes;
+  const staging = stage(scene, holder);
+  await world.sleep(5000);
+  for (const { volume, roomBytes } of others)
+    scene.expect(before - roomBytes > 600_000, `${volume} may take the room of a staged commit`);
+  sent.resolve();
+  await staging;
+  await world.sleep(5000);
+  for (const { volume, roomBytes } of others)
+    scene.expect(before - roomBytes < 300_000, `${volume} has not got its room back`);
 }
 
 async function stage(scene: AttachScene, holder: Holder): Promise<void> {

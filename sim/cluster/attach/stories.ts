@@ -22,7 +22,7 @@ import { SUBJECTS } from '../recovery/subjects.ts';
 import { type PlanChanges, type Story, variant } from '../story.ts';
 import { setUp } from '../work.ts';
 import { copyBesideHungDisk, copyBesideSlowDisk, restoreWithoutNode } from './absent-node.ts';
-import { stageWithoutVote } from './large-commits.ts';
+import { shareRoom, stageWithoutVote } from './large-commits.ts';
 import { holdWithoutVote } from './non-voters.ts';
 import { compete } from './random.ts';
 import { AttachScene } from './scene.ts';
@@ -89,6 +89,7 @@ export const ATTACH_STORIES: readonly Story[] = [
     roles: [...voters(2), draw.pick(['voter', 'witness'] as const), 'replica', 'standby'],
     skipsViews: true,
   })),
+  storyOf('attach/large-room', shareRoom, { roles: voters(3), hasLargeCommits: true }),
   storyOf('attach/large-commits', stageWithoutVote, {
     roles: [...voters(2), 'witness', 'replica'],
     hasLargeCommits: true,

@@ -52,6 +52,14 @@ export const ROOM_BUGS: Readonly<Record<string, Bug>> = {
     story: 'blobs/full-deletions',
     edits: [['volume/store/space/account.ts', "'soon', this.#deletedBytes", "'soon'"]],
   },
+  'room: a staged commit books none on other nodes': {
+    story: 'attach/large-room',
+    edits: [['volume/store/space/account.ts', 'sum + bookedBytes', 'sum']],
+  },
+  'room: a staged commit begins without it': {
+    story: 'attach/large-room',
+    edits: [['volume/core/commit-finder.ts', 'rewritten < logged &&', 'false &&']],
+  },
   'room: free pages are no room': {
     story: 'blobs/full-deletions',
     edits: [['volume/store/space/room.ts', ' + Math.max(0, reusable)', '']],

@@ -18,6 +18,7 @@ function roomWith(commitPages: number): number {
   return finder.nextCommitBytes(0);
 }
 
-test('a mount from before an upgrade takes the room for a staged commit', () => {
+test('a load into a small database needs three times its size, before and after an upgrade', () => {
   assert.equal(roomWith(10), roomWith(Infinity));
+  assert(roomWith(Infinity) < 3100 * PAGE_BYTES);
 });

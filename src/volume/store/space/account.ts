@@ -15,12 +15,14 @@ import { freePagesIn } from '../../../sqlite/pages/first-page.ts';
 import type { PinnedPages } from '../../../sqlite/pages/versioned-pages.ts';
 import {
   type Answers,
+  type DatabaseToken,
   type MetadataChange,
   PAGE_BYTES,
   PIECE_BYTES,
   type Question,
   type Room,
   type RoomUse,
+  type StagedPages,
 } from '../../core/protocol.ts';
 import type { Placement } from '../../tables/blob-writer.ts';
 import { databaseBytesIn } from '../../tables/databases.ts';
@@ -73,6 +75,7 @@ export class SpaceAccount {
   /** The answer of each other voter, with `#sentBytes` at the time of the question. */
   readonly #others = new Map<NodeId, NodeSpace & { readonly sentBytes: number }>();
   readonly #watched = new Set<NodeId>();
+  readonly #bookings = new Map<DatabaseToken, number>();
   #sentBytes = 0;
   /** What a waiting call needs. */
   #wantedBytes = 0;
@@ -85,6 +88,8 @@ export class SpaceAccount {
     this.#parts = parts;
     this.#options = options;
     this.#logLimit = new LogLimit(parts.clock, LOG_MS);
+    options.survey.bookings.add(this.#bookings);
+    options.scope.onStop(() => options.survey.bookings.delete(this.#bookings));
     this.#watchVoters();
     options.scope.every(ASK_MS.max, () => this.#watchVoters());
   }
@@ -135,6 +140,12 @@ export class SpaceAccount {
   onSent(bytes: number): void {
     this.#sentBytes += bytes;
     this.#deleted.bytes = Math.max(0, this.#deleted.bytes - bytes);
+  }
+
+  onStaged({ token, data, bookedBytes }: StagedPages): void {
+    this.onSent(data.length);
+    if (bookedBytes === 0) this.#bookings.delete(token);
+    else this.#bookings.set(token, bookedBytes);
   }
 
   onChanges(changes: readonly MetadataChange[]): void {
@@ -198,6 +209,12 @@ export class SpaceAccount {
     return maxBytes === undefined ? null : maxBytes - databaseBytesIn(this.#parts, volume);
   }
 
+  /** What the staged commits of all volumes have yet to take. */
+  get #bookedBytes(): number {
+    const own = this.#options.survey.bookedBytes;
+    return this.#others.values().reduce((sum, { bookedBytes = 0 }) => sum + bookedBytes, own);
+  }
+
   get #deletedBytes(): number {
     return this.#parts.clock.now() < this.#deleted.until ? this.#deleted.bytes : 0;
   }
@@ -227,7 +244,7 @@ export class SpaceAccount {
     });
     const needed = fullestNeeded(answering, voters.length) ?? own;
     const { node, bytes } = needed.bytes < own.bytes ? needed : own;
-    const backlogBytes = this.#options.backlogBytes();
+    const backlogBytes = this.#options.backlogBytes() + this.#bookedBytes;
     const { spareBytes } = this.#parts.node.opened.storage.journal.status();
     return {
       node,

@@ -6,12 +6,15 @@ import { freeBytesOf, growthsOf } from '../../../cluster/control/free-bytes.ts';
 import type { Parts } from '../../../cluster/control/parts.ts';
 import { Peers } from '../../../cluster/control/peers.ts';
 import { TOPIC } from '../../../replication/replica/topics.ts';
+import type { DatabaseToken } from '../../core/protocol.ts';
 
 /** The disk of one node. */
 export interface NodeSpace {
   readonly freeBytes: number;
   /** What becomes free within seconds when a volume needs it. */
   readonly reclaimableBytes: number;
+  /** What the node's staged commits have yet to take on every node. Release 0.7 has none. */
+  readonly bookedBytes?: number;
 }
 
 /** A node that takes longer counts as down. */
@@ -34,13 +37,21 @@ export function makeRoom({ node }: Parts, bytes: number): void {
 
 /** Lets the active node ask the others for their space. */
 export class SpaceSurvey {
+  /** What the staged commits of each volume that this node holds have yet to take. */
+  readonly bookings: Set<ReadonlyMap<DatabaseToken, number>> = new Set();
   readonly #peers: Peers<number>;
 
   constructor(parts: Parts) {
     this.#peers = new Peers(parts.node, TOPIC.volumeRoom, (wantedBytes) => {
       if (wantedBytes > 0) makeRoom(parts, wantedBytes);
-      return Promise.resolve(encodeText(JSON.stringify(spaceOf(parts))));
+      const space = { ...spaceOf(parts), bookedBytes: this.bookedBytes };
+      return Promise.resolve(encodeText(JSON.stringify(space)));
     });
+  }
+
+  get bookedBytes(): number {
+    const all = this.bookings.values().flatMap((one) => one.values());
+    return all.reduce((sum, bytes) => sum + bytes, 0);
   }
 
   /** The node begins to make room for `wantedBytes`. Returns null if it is down. */
