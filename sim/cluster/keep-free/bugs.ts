@@ -17,7 +17,7 @@ export const KEEP_FREE_BUGS: Readonly<Record<string, Bug>> = {
   ]),
   'keep-free: undos ignore the line': bugOf('below', [
     STORE,
-    'this.line.takesUndo(lackingBytes)',
+    'this.line.takesUndo(lackingBytes, { endedAt })',
     'false',
   ]),
   'keep-free: a fork outlasts a real undo': bugOf('order', [BUDGET, '[isOfDroppedFork, ', '[']),

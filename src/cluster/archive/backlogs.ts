@@ -240,7 +240,7 @@ export class Backlogs {
       followed.error = null;
     } catch (error) {
       followed.error = messageOf(error);
-      this.#fail(error);
+      this.#fail(followed, error);
     }
     return followed.error === null;
   }
@@ -271,6 +271,7 @@ export class Backlogs {
   #noteGap(followed: Followed, database: string, after: End): void {
     const { parts, onGap } = this.#shared;
     followed.entries = { kind: 'gap' };
+    if (this.#isErased(followed)) return;
     onGap();
     const text = 'The archive has a gap: no node has the next entries. It gets a new copy';
     parts.logger.warn?.(text, { database, after: momentText(after) });
@@ -330,7 +331,7 @@ export class Backlogs {
   #detach(followed: Followed, upload: () => Promise<void>): void {
     upload().catch((error: unknown) => {
       followed.error = messageOf(error);
-      if (!this.#blobs.scope.isStopped) this.#fail(error);
+      if (!this.#blobs.scope.isStopped) this.#fail(followed, error);
     });
   }
 
@@ -371,7 +372,7 @@ export class Backlogs {
   #giveUp(followed: Followed, { name }: Archived): void {
     const { parts, onGap } = this.#shared;
     followed.base = { kind: 'lost' };
-    if (followed.entries.kind === 'gap') return;
+    if (followed.entries.kind === 'gap' || this.#isErased(followed)) return;
     onGap();
     const text = 'The archive has a gap: no node has the content that was dropped or replaced';
     parts.logger.warn?.(text, { database: name });
@@ -386,10 +387,16 @@ export class Backlogs {
     this.#doubted.delete(followed);
   }
 
-  #fail(error: unknown): void {
+  /** What the archive lacks of a group that was erased meanwhile is no fault. */
+  #isErased({ group }: Followed): boolean {
+    const { databases, retired } = this.#shared.parts.agent.catalog;
+    return !databases.has(group) && !retired.has(group);
+  }
+
+  #fail(followed: Followed, error: unknown): void {
     if (error instanceof QuorliteError && error.code === 'wrong-cluster') this.refusal = error;
     else if (error instanceof NeedsBlobFormat) this.refusal ??= error;
-    else this.#shared.onFailure(error);
+    else if (!this.#isErased(followed)) this.#shared.onFailure(error);
   }
 
   #take(followed: Followed, what: 'base' | 'fetched' | 'local', archived: Archived): Addition {

@@ -3,7 +3,6 @@
  * before that. So a node that is short of space writes checkpoints early, while they still fit.
  */
 
-import { FREE_BYTES } from '../../base/disk/free-space.ts';
 import type { DatabaseMachine } from '../../database/machine/machine.ts';
 import type { Parts } from './parts.ts';
 
@@ -24,11 +23,12 @@ export function checkpointEarly({ node, scope, clock }: Parts): void {
   space.promisedBytes = () =>
     node.machines.values().reduce((sum, { growthBytes }) => sum + growthBytes, 0);
   scope.every(LOOK_MS, () => {
-    if (space.freeBytes >= FREE_BYTES.history || disks.hangs) return;
+    if (!space.isBelowLine || disks.hangs) return;
     storage.journal.shrink();
     // The journal can delete a file only when no log needs any of its entries.
     const isUrgent = storage.journal.status().spaceLow || space.freeBytes < 2 * DUE_BYTES;
-    const trailingBytes = isUrgent ? 0 : node.blobs.trailingBytes;
+    const trailingBytes =
+      isUrgent || node.history.line.threatensUndos ? 0 : node.blobs.trailingBytes;
     for (const [group, machine] of node.machines) {
       const replica = node.host.groups.replica(group);
       if (replica === null || clock.now() < (retryAt.get(machine) ?? 0)) continue;

@@ -23,6 +23,9 @@ export const NO_LINE: LineSource = {
   isArchived: () => false,
 };
 
+/** The archive usually has the end of a group after this long. */
+export const ARCHIVING_MS = 3000;
+
 /** A node that starts waits this long for its account. Without that, it would delete too much. */
 const ACCOUNT_MS = 30_000;
 
@@ -33,7 +36,7 @@ const PATIENCE_MS = 3000;
 const SMALL_SHARE = 1 / 16;
 
 /** The archive is fed from the history, of which this part of the line stays, within these limits. */
-const SPOOL_SHARE = 1 / 32;
+const SPOOL_SHARE = 1 / 64;
 const SPOOL_BYTES_MIN = 16_777_216;
 const SPOOL_BYTES_MAX = 1_073_741_824;
 
@@ -66,6 +69,11 @@ export class FreeLine {
     return this.bytes === 0 ? Infinity : (this.bytes * SPOOL_SHARE) / 4;
   }
 
+  /** Whether undos go next. What logs keep for lagging nodes should go first. */
+  get threatensUndos(): boolean {
+    return this.#clock.now() < (this.#undosDueSince ?? -Infinity) + PATIENCE_MS;
+  }
+
   /** Takes the free space, and returns how much must be deleted now, or 0. */
   measure(freeBytes: number): number {
     const now = this.#clock.now();
@@ -75,11 +83,12 @@ export class FreeLine {
     return lackingBytes;
   }
 
-  /** Call it when only reserved undos are left. Returns whether one must go now. */
-  takesUndo(lackingBytes: number): boolean {
+  /** Call it when only reserved undos are left. Returns whether this one must go now. */
+  takesUndo(lackingBytes: number, { endedAt }: { readonly endedAt: number }): boolean {
     if (lackingBytes === 0) return false;
     const now = this.#clock.now();
     this.#undosDueSince ??= now;
+    if (this.source.isArchived() && now < endedAt + ARCHIVING_MS) return false;
     return lackingBytes > this.bytes * SMALL_SHARE || now >= this.#undosDueSince + PATIENCE_MS;
   }
 }

@@ -16,6 +16,7 @@ import { begin } from '../../../cluster/catalog/transitions.ts';
 import { freeVolume, hasNoHolder } from '../../../cluster/catalog/volume-tenures.ts';
 import { STEP_MS } from '../../../cluster/control/parts.ts';
 import type { LoadParts } from '../../../cluster/history/publish.ts';
+import { ARCHIVING_MS } from '../../../database/history/free-line.ts';
 import { reserveUndos } from '../../past/undo-reserve.ts';
 import { recordsOf, whenSwitched } from '../../tables/databases.ts';
 import { mayHaveData } from './settings.ts';
@@ -58,12 +59,18 @@ export async function dropVolume(parts: LoadParts, drop: VolumeDrop): Promise<st
   try {
     await agent.catchUp(STEP_MS);
     await whenSwitched(parts, volume);
+    if (unchanged !== null) await awaitArchive(parts);
     if (!needsUndo) await table.change(eraseVolumes(agent.catalog, [metadata]), STEP_MS);
   } catch (cause) {
     const text = `the drop goes on, but this node cannot follow it (${messageOf(cause)})`;
     throw new QuorliteError('unknown-outcome', text, { cause });
   }
   return warnings;
+}
+
+/** Without the end of a volume, the archive could not restore the moments just before that. */
+export async function awaitArchive({ node, scope }: LoadParts): Promise<void> {
+  if (node.isArchived) await scope.sleep(ARCHIVING_MS);
 }
 
 function checkDroppable(

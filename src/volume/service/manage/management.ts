@@ -6,6 +6,7 @@ import type { DatabaseRecord } from '../../../cluster/catalog/records.ts';
 import { configure } from '../../../cluster/catalog/transitions.ts';
 import { droppedMetadataIn } from '../../../cluster/catalog/volume-rules.ts';
 import { STEP_MS } from '../../../cluster/control/parts.ts';
+import { ARCHIVING_MS } from '../../../database/history/free-line.ts';
 import { timeText } from '../../../database/history/moment.ts';
 import { Pace } from '../../../database/history/pace.ts';
 import { noData } from '../../../database/requests/no-data.ts';
@@ -26,7 +27,7 @@ import {
   ownedBy,
   type VolumeOutcome,
 } from './creation.ts';
-import { dropVolume } from './drop.ts';
+import { awaitArchive, dropVolume } from './drop.ts';
 import { entriesIn, imageOf, sizeOfImage, type VolumeImage } from './image.ts';
 import {
   inventoryOf,
@@ -236,6 +237,10 @@ export class VolumeManagement {
       if (dropped.length === 0 && id === null && agent.named.has(metadataDatabaseOf(volume)))
         throw new QuorliteError('invalid-request', 'it is not dropped. Drop it first');
       if (dropped.length === 0) throw notDropped();
+      const isRecent = dropped.some(
+        (one) => !node.clock.isOlder(Number(one.endedMs), ARCHIVING_MS),
+      );
+      if (isRecent) await awaitArchive(this.#parts);
       const { rowsAffected } = await table.change(eraseVolumes(agent.catalog, dropped), STEP_MS);
       if (rowsAffected === 0)
         throw new QuorliteError('moved', 'another request erases it, or brings it back. Try again');

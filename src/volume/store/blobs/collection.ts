@@ -210,8 +210,9 @@ export class BlobCollection {
   #shorten(replica: Replica, uses: readonly LoggedUse[]): void {
     const { core } = replica;
     const isKeptAnyway = (id: BlobId): boolean => this.#inStates.has(id);
-    const { blobs, isWitness, opened } = this.#parts.node;
-    const isShort = !isWitness && opened.space.freeBytes < FREE_BYTES.volumeUndos;
+    const { blobs, history, isWitness, opened } = this.#parts.node;
+    const isFull = opened.space.freeBytes < FREE_BYTES.volumeUndos;
+    const isShort = !isWitness && (isFull || history.line.threatensUndos);
     const point = compactionPointOf(uses, isKeptAnyway, isShort ? 0 : blobs.trailingBytes);
     if (point === null) return;
     this.#count.onCompacting();
