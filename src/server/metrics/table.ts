@@ -306,7 +306,7 @@ export const METRICS = {
   quorlite_memory_budget_bytes: ['gauge', 'The memory budget of the node and its mounts.'],
   quorlite_write_memory_bytes: [
     'gauge',
-    'Memory of all logs and of all recently changed pages, by kind. Together they get an eighth of the budget.',
+    'Memory of all logs and of all recently changed pages, by kind.',
   ],
   quorlite_write_memory_peak_bytes: ['gauge', 'The most of that memory since the start, by kind.'],
   quorlite_mount_memory_bytes: ['gauge', 'Memory of all mount processes, without the program.'],
