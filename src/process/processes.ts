@@ -40,7 +40,7 @@ export interface DescriptorInfo {
 }
 
 /** Only the first descriptors of a process are read. A busy server has mostly sockets. */
-export const DESCRIPTORS_MAX = 4096;
+const DESCRIPTORS_MAX = 4096;
 
 /** A message names so many processes. */
 const NAMES_MAX = 100;
@@ -99,7 +99,18 @@ export function readProcess(pid: number, file: 'status' | 'statm' | 'limits'): s
   return read(`/proc/${pid}/${file}`);
 }
 
-/** Parses the file that describes a descriptor; see proc_pid_fdinfo(5). */
+/** Returns the files that describe the descriptors of a process; see proc_pid_fdinfo(5). */
+export function descriptorInfosOf(pid: number): string[] {
+  const descriptors = list(`/proc/${pid}/fdinfo`).slice(0, DESCRIPTORS_MAX);
+  return descriptors.map((descriptor) => `/proc/${pid}/fdinfo/${descriptor}`);
+}
+
+/** Reads one of those files. That can wait for a file system which the process uses. */
+export function readDescriptorInfo(path: string): DescriptorInfo {
+  return parseDescriptorInfo(path, read(path));
+}
+
+/** Like `readDescriptorInfo`, for a caller that has the file's text. */
 export function parseDescriptorInfo(path: string, text: string): DescriptorInfo {
   return { path, ino: Number(INODE.exec(text)?.[1]), hasWriteLease: leasedIn(text).length > 0 };
 }

@@ -20,6 +20,7 @@ export const PROGRAMS = {
   'run/sweeper': 'process/sweeper',
   'sdk/better-sqlite3/index': 'sdk/better-sqlite3/index',
   'sdk/node-sqlite/index': 'sdk/node-sqlite/index',
+  'workers/descriptors': 'volume/fuse/descriptor-worker',
   'workers/directory': 'cluster/objects/directory-worker',
   'workers/functions': 'sqlite/functions/declaring',
   'workers/node': 'cli/drivers/node-thread',
@@ -69,7 +70,7 @@ export async function loadOptional<T>(attempted: string, imported: Promise<T>): 
  * it while a module loads: in a bundle it may throw, and `checkPackageFiles` must report that.
  */
 export function packageFile(path: string): URL {
-  // This module is `src/base/system/package-files.ts`, or part of a file in `dist/chunks`.
+  // This module is `src/base/system/package-files.ts`, or part of a file in a folder of `dist`.
   return new URL(`${HERE?.endsWith('.ts') ? '../../..' : '../..'}/${path}`, HERE);
 }
 

@@ -14,7 +14,7 @@ import type { Mappings } from '../core/mappings.ts';
 import type { ThreadId } from '../core/open-files.ts';
 import { type Attributes, type InodeNumber, ROOT } from '../core/protocol.ts';
 import type { Volume } from '../core/volume.ts';
-import type { DescriptorLink } from './descriptor-reads.ts';
+import type { DescriptorLink } from './descriptor-reader.ts';
 import { type FuseReply, type FuseRequest, OPENED } from './messages.ts';
 import { OPCODE } from './opcodes.ts';
 import { WriteLeases } from './write-leases.ts';

@@ -12,13 +12,13 @@ import { type DescriptorInfo, leasedInodes } from '../../process/processes.ts';
 import type { HandleUsers } from '../core/mappings.ts';
 import type { ThreadId } from '../core/open-files.ts';
 import type { InodeNumber } from '../core/protocol.ts';
-import { type DescriptorLink, readDescriptors } from './descriptor-reads.ts';
+import { type DescriptorLink, DescriptorReader } from './descriptor-reader.ts';
 
 /** Descriptors by their inode number. A number may be of another mount. */
 type DescriptorInfos = ReadonlyMap<InodeNumber, readonly DescriptorInfo[]>;
 
 /** A server may have many sockets and ever new files. Searches get this share of the time. */
-const SEARCH = { share: 0.04, burstMs: 800 };
+const SEARCH = { share: 0.01, burstMs: 200 };
 
 /** Programs take a lease right after their `open`. A handle counts as new for this long. */
 const NEW_MS = 1000;
@@ -34,7 +34,7 @@ interface WatchedHandle {
 
 /** The write leases on the files of one mount. */
 export class WriteLeases {
-  readonly #descriptors: DescriptorLink;
+  readonly #descriptors: DescriptorReader;
   readonly #handles = new WeakMap<HandleUsers, WatchedHandle>();
   readonly #used = new WeakSet<HandleUsers>();
   /** The searches of this round of the flusher. */
@@ -44,7 +44,7 @@ export class WriteLeases {
   #hasSeenLease = false;
 
   constructor(descriptors: DescriptorLink) {
-    this.#descriptors = descriptors;
+    this.#descriptors = new DescriptorReader(descriptors);
   }
 
   /** Whether the users of a file's handle have a write lease on it, or are likely to take one. */
@@ -87,7 +87,7 @@ export class WriteLeases {
 
   #isLeased(ino: InodeNumber, { paths }: WatchedHandle): boolean {
     if (paths?.length === 0) return false;
-    const infos = paths === null ? null : readDescriptors(this.#descriptors, paths);
+    const infos = paths === null ? null : this.#descriptors.read(paths);
     if (infos === null) return leasedInodes().includes(ino);
     return infos.some((info) => info.hasWriteLease && info.ino === ino);
   }
@@ -106,8 +106,10 @@ export class WriteLeases {
     const earlier = this.#searched.get(thread);
     if (earlier !== undefined) return earlier;
     const beganAt = performance.now();
-    const all = readDescriptors(this.#descriptors, thread);
-    this.#paidAt = Math.max(this.#paidAt, beganAt) + (performance.now() - beganAt) / SEARCH.share;
+    const all = this.#descriptors.read(thread);
+    // A skipped search can miss a lease, so the slower reader may search as often.
+    const costMs = (performance.now() - beganAt) / this.#descriptors.slowdown;
+    this.#paidAt = Math.max(this.#paidAt, beganAt) + costMs / SEARCH.share;
     if (all === null) return null;
     const infos = Map.groupBy(all, ({ ino }) => ino);
     this.#searched.set(thread, infos);
