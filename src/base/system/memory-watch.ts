@@ -15,7 +15,7 @@ import { trimAllocator } from './allocator.ts';
 import { collectBuffers, collectGarbage } from './garbage.ts';
 import { MemoryReturn } from './memory-return.ts';
 import { MEMORY_BYTES_MIN, memoryBytes, memoryShare } from './memory.ts';
-import { hasMountedWithin, mountBytes } from './mount-memory.ts';
+import { areMountsStarting, mountBytes } from './mount-memory.ts';
 import type { SystemTimer } from './real-time.ts';
 import { SYSTEM_CLOCK } from './system.ts';
 
@@ -148,7 +148,7 @@ export function watchMemory(logger: Logger): void {
   SYSTEM_CLOCK.every(RETURN_MS, () => {
     const { user, system } = process.cpuUsage(cpu);
     // In a failover, the mounts need the cores even if this process is quiet.
-    if (!hasMountedWithin(RETURN_MS / 2)) returns.onInterval((user + system) / 1000 / RETURN_MS);
+    if (!areMountsStarting()) returns.onInterval((user + system) / 1000 / RETURN_MS);
     measureMounts(logger);
     cpu = process.cpuUsage();
   }).unref();

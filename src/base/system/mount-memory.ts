@@ -11,6 +11,10 @@ const SCRATCH_BYTES_MAX = 16_777_216;
 /** The memory that each process may use for scratch files, by its id. */
 const mounts = new Map<number, number>();
 
+/** Starts with shorter pauses are a series. A job that keeps mounting would never end it. */
+const SERIES = { pauseMs: 5000, msMax: 60_000 };
+
+let seriesBeganAt = -Infinity;
 let latestMountAt = -Infinity;
 
 /**
@@ -27,13 +31,16 @@ export function countMount(child: ChildProcess, scratchBytes: number): void {
   const { pid } = child;
   if (pid === undefined) return;
   mounts.set(pid, scratchBytes);
-  latestMountAt = performance.now();
+  const now = performance.now();
+  if (now - latestMountAt >= SERIES.pauseMs) seriesBeganAt = now;
+  latestMountAt = now;
   child.once('exit', () => mounts.delete(pid));
 }
 
-/** Whether a process has started within the last `ms`. */
-export function hasMountedWithin(ms: number): boolean {
-  return performance.now() - latestMountAt < ms;
+/** Whether processes are starting, as in a failover. */
+export function areMountsStarting(): boolean {
+  const now = performance.now();
+  return now - latestMountAt < SERIES.pauseMs && now - seriesBeganAt < SERIES.msMax;
 }
 
 /** Measures all mount processes. They share the pages of the program with the node. */

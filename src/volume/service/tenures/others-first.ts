@@ -1,7 +1,7 @@
 import { holdingOf } from '../../../cluster/catalog/holdings.ts';
 import type { Catalog } from '../../../cluster/catalog/records.ts';
 import type { Parts } from '../../../cluster/control/parts.ts';
-import { TURN_MS } from './start-turns.ts';
+import { TURN_MS, TURN_WAIT_MS_MAX } from './start-turns.ts';
 
 /** Free volumes that another node should take. */
 export interface OfferedVolumes {
@@ -11,9 +11,6 @@ export interface OfferedVolumes {
   readonly signal: AbortSignal;
 }
 
-/** The claims of other nodes may never end, and never concern these volumes. */
-const WAIT_MS_MAX = 60_000;
-
 /**
  * Resolves when other nodes have the volumes, or have had the time to claim them. That time goes on
  * while they claim other volumes, because their request may be waiting for its turn.
@@ -22,7 +19,7 @@ export async function awaitOtherClaims(
   { agent, clock, node }: Parts,
   { volumes, patienceMs, signal }: OfferedVolumes,
 ): Promise<void> {
-  const deadline = clock.now() + WAIT_MS_MAX;
+  const deadline = clock.now() + TURN_WAIT_MS_MAX + patienceMs;
   const isOther = (holder: string | null): boolean => holder !== null && holder !== node.id;
   const haveMoved = (catalog: Catalog): boolean =>
     volumes.every((volume) => isOther(holdingOf(catalog, volume).node));

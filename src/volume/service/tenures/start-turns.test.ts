@@ -7,16 +7,16 @@ import { ManualClock } from '../../../base/pure/manual-clock.ts';
 import { Scope } from '../../../base/system/scope.ts';
 import { type EndTurn, StartTurns } from './start-turns.ts';
 
-/** Seven requests on four cores with a constant load. */
+/** Thirty requests on four cores with a constant load. */
 class Requests {
   readonly clock = new ManualClock();
   readonly begun = new Map<number, EndTurn>();
   readonly withdrawn: number[] = [];
-  readonly callers = Array.from({ length: 7 }, () => new AbortController());
+  readonly callers = Array.from({ length: 30 }, () => new AbortController());
 
   constructor(load: number) {
     const scope = new Scope({ clock: this.clock, logger: silentLogger });
-    const turns = new StartTurns(scope, { count: 4, busyMs: () => 4 * load * this.clock.now() });
+    const turns = new StartTurns(scope, { count: 4, busyMs: () => load * this.clock.now() });
     for (const [at, { signal }] of this.callers.entries())
       turns.take(signal).then(
         (end) => this.begun.set(at, end),
@@ -56,3 +56,9 @@ for (const [load, turnMs] of [
     requests.clock.advance(turnMs);
     await requests.expect(0, 1, 2, 3, 4, 5);
   });
+
+test('take() lets no request wait for more than 20 s', async () => {
+  const requests = new Requests(1);
+  requests.clock.advance(20_000);
+  await requests.expect(...requests.callers.keys());
+});

@@ -12,8 +12,9 @@ export type EndTurn = () => void;
 
 /** The processors of a machine. */
 export interface MachineCores {
+  /** How many this process may use. */
   readonly count: number;
-  /** The CPU time of all processes so far. */
+  /** How long the machine's average core has worked so far. */
   readonly busyMs: () => number;
 }
 
@@ -22,6 +23,9 @@ const IDLE_MS = 500;
 
 /** The longest turn, since other programs may keep the cores busy. */
 export const TURN_MS = 2000;
+
+/** A request then begins beside the others, because the plugin and CSI try for only 45 s. */
+export const TURN_WAIT_MS_MAX = 20_000;
 
 /** Cores that work for less than this share of the time count as idle. */
 const IDLE_LOAD = 0.5;
@@ -42,19 +46,30 @@ export class StartTurns {
     this.#cores = cores;
   }
 
+  /** Whether a request would have to wait. */
+  get isFull(): boolean {
+    return this.#running.size * CORES_PER_TURN >= this.#cores.count;
+  }
+
   /** Resolves when the turn begins. `signal` withdraws a request that still waits. */
   take(signal: AbortSignal): Promise<EndTurn> {
     return new Promise((resolve, reject) => {
       signal.throwIfAborted();
-      const withdraw = (): void => {
+      const leave = (): void => {
+        limit.cancel();
+        signal.removeEventListener('abort', withdraw);
         this.#waiting.delete(admit);
+      };
+      const withdraw = (): void => {
+        leave();
         reject(signal.reason as Error);
       };
       const admit = (): void => {
-        signal.removeEventListener('abort', withdraw);
+        leave();
         resolve(this.#begin());
       };
-      signal.addEventListener('abort', withdraw, { once: true });
+      const limit = this.#scope.after(TURN_WAIT_MS_MAX, admit);
+      signal.addEventListener('abort', withdraw);
       this.#waiting.add(admit);
       this.#admitNext();
     });
@@ -62,8 +77,7 @@ export class StartTurns {
 
   #admitNext(): void {
     for (const admit of this.#waiting) {
-      if (this.#running.size * CORES_PER_TURN >= this.#cores.count) return this.#watchCores();
-      this.#waiting.delete(admit);
+      if (this.isFull) return this.#watchCores();
       admit();
     }
   }
@@ -81,11 +95,11 @@ export class StartTurns {
 
   #watchCores(): void {
     if (this.#isWatching) return;
-    const { count, busyMs } = this.#cores;
+    const { busyMs } = this.#cores;
     const busyMsBefore = busyMs();
     this.#isWatching = true;
     this.#scope.after(IDLE_MS, () => {
-      const load = (busyMs() - busyMsBefore) / (count * IDLE_MS);
+      const load = (busyMs() - busyMsBefore) / IDLE_MS;
       const ending = load < IDLE_LOAD ? [...this.#running] : [];
       this.#isWatching = false;
       for (const end of ending) end();
