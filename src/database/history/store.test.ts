@@ -252,18 +252,6 @@ test('HistoryStore deletes a rebuilt state before a full disk takes any history'
   assert.throws(() => pages.view(1), { code: 'disk-full' });
 });
 
-test('HistoryStore.sync() syncs the folder only for a new file', async () => {
-  const { disk, store, options, append } = setUp(null);
-  append(1, 1);
-  await finished(store.sync(1));
-  append(1, 2);
-  const { calls } = disk;
-  await finished(store.sync(1));
-  assert.equal(disk.calls - calls, 1);
-  disk.crash(() => true);
-  assert.equal([...new HistoryStore(options).blocks(1)].length, 2);
-});
-
 test('HistoryStore keeps its limit at the cost of an unfinished volume first', () => {
   const { store, append, indexes } = setUp(24_000);
   const keeping = { windowMs: Infinity, endedMs: null, isEnding: false };

@@ -8,9 +8,15 @@ import { assert, must } from '../../base/pure/assert.ts';
 import { ByteReader, ByteWriter } from '../../base/pure/bytes.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 
-/** The earlier bytes are found in blocks of this size, so an edit may repeat about as many. */
+/** The earlier bytes are found in blocks of this size. */
 const BLOCK_BYTES = 32;
 const BYTES_PER_TURN = 262_144;
+
+/** After a miss, the search skips this share of the new bytes so far, which bounds its cost. */
+const SKIPPED_SHARE = 1 / 1024;
+
+/** Equal bytes are compared natively, in pieces of this size. */
+const COMPARED_BYTES = 1024;
 
 /** The base of a rolling hash, and the weight of the byte that has just left its block. */
 const BASE = 0x01_00_01_93;
@@ -24,16 +30,19 @@ export function* findEdits(earlier: Uint8Array, bytes: Uint8Array, clock: Clock)
   const blocks = yield* indexBlocks(earlier, clock);
   const writer = new ByteWriter();
   let written = 0;
+  let pausedAt = 0;
   for (let at = 0; at < bytes.length;) {
-    const until = at + BYTES_PER_TURN;
-    let match = findMatch({ earlier, blocks, bytes }, { from: at, until });
-    while (match !== null) {
+    const match = findMatch({ earlier, blocks, bytes }, { from: at, written });
+    if (match === null) {
+      at += BLOCK_BYTES + Math.floor((writer.length + at - written) * SKIPPED_SHARE);
+    } else {
       writer.blob(bytes.subarray(written, match.at)).varint(match.start).varint(match.length);
       written = match.at + match.length;
-      match = findMatch({ earlier, blocks, bytes }, { from: written, until });
+      at = written;
     }
-    at = Math.max(written, until);
-    if (at < bytes.length) yield pause(clock);
+    if (at - pausedAt < BYTES_PER_TURN) continue;
+    pausedAt = at;
+    yield pause(clock);
   }
   if (written < bytes.length) writer.blob(bytes.subarray(written)).varint(0).varint(0);
   return writer.view();
@@ -95,24 +104,39 @@ function* indexBlocks(earlier: Uint8Array, clock: Clock): Task<Int32Array> {
   return blocks;
 }
 
-/** Finds the first place in a range at which `bytes` has a block of `earlier`, and extends it. */
+/** Looks for a block of `earlier` near `from`, and extends it, but not back beyond `written`. */
 function findMatch(
   { earlier, blocks, bytes }: MatchSearch,
-  { from, until }: { readonly from: number; readonly until: number },
+  { from, written }: { readonly from: number; readonly written: number },
 ): { readonly at: number; readonly start: number; readonly length: number } | null {
-  const end = Math.min(until, bytes.length - BLOCK_BYTES);
+  const end = Math.min(from + BLOCK_BYTES, bytes.length - BLOCK_BYTES);
   if (from >= end) return null;
   let hash = hashAt(bytes, from);
   for (let at = from; at < end; at++) {
     const start = blocks[hash % blocks.length] as number;
-    const lengthMax = start < 0 ? 0 : Math.min(earlier.length - start, bytes.length - at);
-    let length = 0;
-    while (length < lengthMax && earlier[start + length] === bytes[at + length]) length++;
-    if (length >= BLOCK_BYTES) return { at, start, length };
+    const isLikely = start >= 0 && earlier[start] === bytes[at];
+    const length = isLikely ? commonLength(earlier.subarray(start), bytes.subarray(at)) : 0;
+    if (length >= BLOCK_BYTES) {
+      const backMax = Math.min(start, at - written);
+      let back = 0;
+      while (back < backMax && earlier[start - back - 1] === bytes[at - back - 1]) back++;
+      return { at: at - back, start: start - back, length: length + back };
+    }
     const rest = Math.imul(hash, BASE) - Math.imul(bytes[at] as number, LEAVING);
     hash = (rest + (bytes[at + BLOCK_BYTES] as number)) >>> 0;
   }
   return null;
+}
+
+function commonLength(a: Uint8Array, b: Uint8Array): number {
+  const lengthMax = Math.min(a.length, b.length);
+  let length = 0;
+  for (let end = COMPARED_BYTES; end <= lengthMax; end += COMPARED_BYTES) {
+    if (Buffer.compare(a.subarray(length, end), b.subarray(length, end)) !== 0) break;
+    length = end;
+  }
+  while (length < lengthMax && a[length] === b[length]) length++;
+  return length;
 }
 
 function hashAt(bytes: Uint8Array, start: number): number {
