@@ -1,5 +1,6 @@
 /** Deliberate bugs, which show that runs of whole nodes find real ones. Each edits the source. */
 
+import { ABSENCE_BUGS } from './absence/bugs.ts';
 import { APPLICATION_BUGS } from './application-bugs.ts';
 import { DAMAGED_ARCHIVE_BUGS } from './archive/bugs.ts';
 import { ATTACH_BUGS } from './attach/bugs.ts';
@@ -53,6 +54,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   ...REDUNDANCY_BUGS,
   ...TEAM_BUGS,
   ...WITNESS_BUGS,
+  ...ABSENCE_BUGS,
   ...RENEWAL_BUGS,
   ...VOLUME_BUGS,
   ...FSYNC_BUGS,

@@ -127,6 +127,7 @@ export function drawHardships(draw: Draw, plan: Plan): Partial<Plan> {
     faults,
     trailingBytes: plan.trailingBytes ?? draw.pick([0, 512, 8192]),
     compactBytes: plan.compactBytes ?? draw.pick([4096, 16_384, 65_536]),
+    missedBytesMax: plan.missedBytesMax ?? draw.pick([0, 1_000_000]),
   };
 }
 

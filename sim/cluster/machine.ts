@@ -277,6 +277,7 @@ export class Machine {
       join,
       bootstrapExpect,
       sleepAfterMs,
+      missedBytesMax: this.#world.plan.missedBytesMax ?? 0,
       ...(this.#world.plan.awaitsCommits !== true && { awaitsCommitMs: 0 }),
       // Otherwise the limit would depend on the memory of the machine that runs the simulator.
       awakeMax: this.#world.plan.seed % 3 === 1 ? 4 : Infinity,

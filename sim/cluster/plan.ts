@@ -120,6 +120,8 @@ export interface Plan {
   readonly keepFreeBytes?: number;
   /** How much of a log outlasts a checkpoint. With little, an absent node needs a snapshot. */
   readonly trailingBytes?: number;
+  /** What a node keeps beyond its logs. Default: nothing, so that faults meet many snapshots. */
+  readonly missedBytesMax?: number;
   /** From this size on, a SQLite file moves into a volume as one copy. Default: none does. */
   readonly copiedFileBytes?: number;
   /** See `SqlPort`. Default: `main.state` is always written whole. */

@@ -18,6 +18,7 @@ import { RateLimit } from './rate-limit.ts';
 
 /** The promises that a run checks. sim/cluster/README.md describes them. */
 export type Invariant =
+  | 'absence'
   | 'alarms'
   | 'answers'
   | 'application'

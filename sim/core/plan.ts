@@ -4,7 +4,7 @@
  */
 import type { ChainPolicy, Protocol } from '../../src/base/pure/chain-policy.ts';
 import type { SyncMode } from '../../src/replication/journal/sync-policy.ts';
-import { hasBeats } from '../common/beats.ts';
+import { FIRST_SEED, hasBeats } from '../common/beats.ts';
 import { Randomness, type Draw, STREAM } from '../common/random.ts';
 import { drawFaults } from './plan-faults.ts';
 
@@ -163,6 +163,8 @@ export interface Setup {
    * been idle for this long. By default it stays loaded.
    */
   readonly sleepAfterMs?: number;
+  /** What a node keeps beyond its logs. Default: nothing, so that faults meet many snapshots. */
+  readonly missedBytesMax?: number;
   /**
    * Clients pause from this time until all faults have ended. The pause detects bugs in which a
    * lagging node catches up only when a new write arrives. Null means no pause.
@@ -187,7 +189,8 @@ export function drawPlan(seed: number, overrides: SetupOverrides = {}): Plan {
   const randomness = new Randomness(seed);
   const drawn = drawSetup(randomness.stream(STREAM.setup, 0), overrides);
   const beats = seed % 5 === 0 ? 'mixed' : 'all';
-  const setup: Setup = hasBeats(seed) ? { ...drawn, beats } : drawn;
+  const kept = seed >= FIRST_SEED && seed % 2 === 1 && { missedBytesMax: 100_000 };
+  const setup: Setup = { ...drawn, ...kept, ...(hasBeats(seed) && { beats }) };
   return { seed, setup, faults: drawFaults(randomness, setup) };
 }
 

@@ -216,6 +216,7 @@ export class NodeProcess {
       sleepAfterMs: setup.sleepAfterMs ?? NEVER_MS,
       // Groups sleep as often as they can, so that faults meet that.
       awaitsCommitMs: 0,
+      missedBytesMax: setup.missedBytesMax ?? 0,
       beatGroupsMin: sendsBeats(setup, node) ? 1 : Infinity,
       initialData: null,
       logger: this.#recoveryLogger(),

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { must } from '../../../src/base/pure/assert.ts';
 import { readMountTable } from '../../../src/process/mount-table.ts';
 import { HttpApi } from '../../../test/services/volumes/application.ts';
+import type { Program } from '../../systems/program.ts';
 import { sum } from '../processes.ts';
 import { outputOf, startServer, untilLogged, untilServing } from './programs.ts';
 import type { MachineTrio, Testbed } from './testbed.ts';
@@ -40,6 +41,9 @@ export class TestbedNodes {
   readonly stores: readonly string[];
   /** The process of each node. */
   readonly pids: number[] = [];
+  /** Ends and restarts each node. `pids` does not follow that. */
+  readonly servers: Program[] = [];
+  readonly machines: MachineTrio;
 
   /** Resolves when the holder is ready. Nodes and mounts last until `stack` is disposed. */
   static async start(
@@ -62,6 +66,7 @@ export class TestbedNodes {
     { script, port }: { script: string; port: number },
   ) {
     this.#stack = stack;
+    this.machines = machines;
     this.#cli = [process.execPath, script];
     this.#directory = machines[0].directory;
     this.url = `http://127.0.0.1:${port}`;
@@ -111,6 +116,7 @@ export class TestbedNodes {
       const own = ['--id', `n${at + 1}`, '--data', 'node', '--peer', `${host}:${PEER_PORT}`];
       return startServer(this.#stack, [...environment, ...this.#cli, 'serve', ...own, ...shared]);
     });
+    this.servers.push(...servers);
     this.pids.push(...servers.map(({ pid }) => pid));
     for (const server of servers)
       await untilServing(server, () => new HttpApi().send('GET', `${this.url}/readyz`));

@@ -1,4 +1,5 @@
 import { SIDECAR_STORIES } from '../../sidecar/scripts.ts';
+import { ABSENCE_STORIES } from '../absence/stories.ts';
 import { ARCHIVE_STORIES } from '../archive/stories.ts';
 import { ATTACH_STORIES } from '../attach/stories.ts';
 import { BACKGROUND_STORIES } from '../background/story.ts';
@@ -62,6 +63,7 @@ export const STORIES: readonly Story[] = [
   ...SCRUB_STORIES,
   ...CHECKPOINT_STORIES,
   ...SURVIVAL_STORIES,
+  ...ABSENCE_STORIES,
   ...REDUNDANCY_STORIES,
   ...SIDECAR_STORIES,
 ];

@@ -222,7 +222,8 @@ export const anySteps: SurvivalStep = async (scene, watch) => {
   if (draw.percent(30)) await interruptHandover(scene, watch);
 };
 
-const commitRows: Program = (recording) => {
+/** Commits to a SQLite file. */
+export const commitRows: Program = (recording) => {
   recording.withSqlite((open) => {
     const connection = open('b.db');
     connection.exec(`PRAGMA page_size = 4096; ${TABLE}; ${insertOf({ rows: 4, bytes: 5000 })}`);

@@ -8,6 +8,7 @@ type DiskUser =
   | 'history'
   | 'handoff'
   | 'slowedHandoff'
+  | 'missed'
   | 'volumeUndos'
   | 'files'
   | 'sqliteFiles'
@@ -27,6 +28,8 @@ export const FREE_BYTES: Readonly<Record<DiskUser, number>> = {
   history: 256 * MEBIBYTE,
   /** A witness drops what it keeps for a voter with data, unless that one is catching up. */
   handoff: 256 * MEBIBYTE,
+  /** A node drops the last entries that it keeps for an absent member. */
+  missed: 192 * MEBIBYTE,
   /** The undos of volumes are deleted, among them deleted SQLite files. */
   volumeUndos: 160 * MEBIBYTE,
   /** A volume refuses new files, and writes to plain files. */

@@ -121,6 +121,8 @@ export interface NodeOptions extends Participation {
   readonly persist: PersistOptions | null;
   /** How much of the log is retained after compaction, so that slow followers can catch up. */
   readonly trailingBytes: number;
+  /** See `MissedLimits`. */
+  readonly missedBytesMax?: number;
   /** The disk space for the history of all databases; null lets the node choose. Default: 0. */
   readonly historyBytesMax?: number | null;
   /** The free disk space below which history and undos give way. Default: 0. */

@@ -3,7 +3,7 @@
  * age. Nothing here does I/O. A blob stays while one of these names it:
  *
  * - a state of a folder's database that the node can rebuild, or is sending to another node;
- * - an entry in the log of such a database, or in a witness's handoff, for a follower;
+ * - an entry in the log of such a database, or in a file that is kept for a follower;
  * - a *claim*: a transaction that may yet enter that log.
  */
 

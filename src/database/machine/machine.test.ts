@@ -38,9 +38,12 @@ test('an empty entry discards the incomplete transaction of an earlier leader', 
   const before = group.log.length;
   group.append(group.finish().entries);
   group.elect(group.node(1), before + 2);
+  assert.deepEqual([group.leader.machine.hasUnfinished, group.leader.persist()], [true, before]);
   // Make the new leader append a log entry that contains no changes.
   group.append([group.leader.machine.finish()]);
   group.commit();
+  assert.equal(group.leader.machine.hasUnfinished, false);
+  assert.equal(group.leader.persist(), group.log.length);
   assert.equal(group.leader.value(COUNT), 0);
   group.write(['INSERT INTO t (b) VALUES (1)']);
   group.compare();

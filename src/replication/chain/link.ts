@@ -1,4 +1,5 @@
 import type { NodeId } from '../../base/pure/ids.ts';
+import { type CompactedEntries, outgoingRunOf } from '../raft/compacted-entries.ts';
 import type { Index } from '../raft/entry.ts';
 import type { Log } from '../raft/log.ts';
 import type { Outbox } from '../raft/outbox.ts';
@@ -18,10 +19,14 @@ type Stage = 'probe' | 'replicate' | 'snapshot';
  */
 const REPLIES_PER_WINDOW = 8;
 
+/** A late reply to an earlier probe looks like a refusal, so the oldest entry is tried again. */
+const OLDEST_TRIES_MAX = 3;
+
 /** The part of a node's state that its links use. */
 export interface LinkOwner {
   readonly settings: ChainSettings;
   readonly log: Log;
+  readonly compacted: CompactedEntries;
   readonly outbox: Outbox<ChainMessage>;
   readonly now: number;
   readonly commit: Index;
@@ -49,6 +54,7 @@ export class Link {
    */
   #told: Index = 0;
   #bytesSinceRequest = 0;
+  #oldestTries = 0;
   /** When to request a reply again; null if no reply is outstanding. */
   retryAtMs: number | null = null;
   /**
@@ -70,6 +76,7 @@ export class Link {
     this.#probe(null);
     this.received = 0;
     this.#commit = 0;
+    this.#oldestTries = 0;
   }
 
   onAcknowledge({ received, commit, hasGap }: Acknowledge): void {
@@ -108,6 +115,7 @@ export class Link {
       this.retryAtMs = null;
     }
     if (this.stage === 'probe' && this.retryAtMs === null) {
+      this.#tryOldestKept(state);
       this.#send(state, { durable, hasEntries: false, wantsReply: true });
     }
     if (this.stage === 'replicate') {
@@ -129,9 +137,18 @@ export class Link {
     this.retryAtMs = null;
   }
 
+  /** A restarted node reports only the entries that it knows as committed, and may have more. */
+  #tryOldestKept({ log, compacted }: LinkOwner): void {
+    const after = compacted.keptAfter(log.start.index);
+    if (this.sent === null || this.sent >= after || after === log.start.index) return;
+    if (this.#oldestTries++ < OLDEST_TRIES_MAX) this.sent = after;
+  }
+
   #mayAdd({ log, settings }: LinkOwner): boolean {
     const { stage, sent, received } = this;
     if (stage !== 'replicate' || sent === null || sent >= log.last) return false;
+    // The log cannot tell the size of compacted entries, so they travel one message at a time.
+    if (sent < log.start.index) return received >= sent;
     return log.bytes(received, sent) < settings.windowBytes;
   }
 
@@ -146,22 +163,25 @@ export class Link {
     // removed from our log, and we would then send a snapshot that may not be needed.
     const isGuess = this.sent === null;
     const index = this.sent ?? commit;
-    const term = log.term(index);
-    if (term === null) {
+    const bytesMax = what.hasEntries ? settings.appendBytesMax : 0;
+    const run = outgoingRunOf(state, { after: index, bytesMax });
+    if (run === null) {
       this.stage = 'snapshot';
       state.outbox.requestSnapshot({ to: this.to, minimum: log.start });
       return;
     }
-    const through = what.hasEntries ? log.throughWithin(index, settings.appendBytesMax) : index;
-    this.#bytesSinceRequest += log.bytes(index, through);
+    const { previous, entries, through, bytes } = run;
+    this.#bytesSinceRequest += bytes;
     const wantsReply =
-      what.wantsReply || this.#bytesSinceRequest * REPLIES_PER_WINDOW >= settings.windowBytes;
+      what.wantsReply ||
+      index < log.start.index ||
+      this.#bytesSinceRequest * REPLIES_PER_WINDOW >= settings.windowBytes;
     if (wantsReply) this.#bytesSinceRequest = 0;
     state.outbox.send({
       kind: 'forward',
       ...state.envelope(this.to),
-      previous: { index, term },
-      entries: log.entries(index, through),
+      previous,
+      entries,
       durable: what.durable,
       commit,
       wantsReply,

@@ -1,5 +1,6 @@
 import type { Incarnation, NodeId } from '../../base/pure/ids.ts';
 import { between, type Random } from '../../base/pure/prng.ts';
+import { type CompactedEntries, NONE_KEPT } from '../raft/compacted-entries.ts';
 import { EMPTY_CONFIG } from '../raft/config-codec.ts';
 import type { Config } from '../raft/config.ts';
 import type { Leadership } from '../raft/effects.ts';
@@ -63,6 +64,7 @@ export interface PendingRead {
 export class ChainState {
   readonly settings: ChainSettings;
   readonly log: Log;
+  readonly compacted: CompactedEntries;
   readonly writes: Writes;
   readonly outbox: Outbox<ChainMessage> = new Outbox();
   /**
@@ -120,6 +122,7 @@ export class ChainState {
     // If part of the log was lost (`recovering`), keep only the entries known to be committed. An
     // uncommitted entry may be obsolete, because the lost part may have contained its replacement.
     if (recovering && this.log.last > this.commit) this.log.truncate(this.commit + 1);
+    this.compacted = restored.compacted ?? NONE_KEPT;
     this.writes = new Writes(this.log.last);
     if (restored.replacesLog === true) this.writes.installed(mark);
     this.epoch = hardState.term;

@@ -2,9 +2,10 @@ import type { Disk } from '../../base/disk/disk.ts';
 import { checkFreeSpace } from '../../base/disk/free-space.ts';
 import { DirectoryLock } from '../../base/disk/lock.ts';
 import { NodeDisk } from '../../base/disk/node-disk.ts';
-import { finished, runTask, type Task } from '../../base/disk/task.ts';
+import { finished } from '../../base/disk/task.ts';
 import type { ClusterSecrets } from '../../base/net/cluster-secrets.ts';
 import type { PeerTls } from '../../base/net/tls-peers.ts';
+import { must } from '../../base/pure/assert.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import { type DiskAmount, NO_DISK_AMOUNT } from '../../base/pure/disk-amount.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
@@ -25,16 +26,17 @@ import type { PersistOptions } from '../replica/compaction.ts';
 import type { Machine } from '../replica/machine.ts';
 import { DelayedDisk } from './delayed-disk.ts';
 import { DiskWatch, type DiskWatchParts } from './disks/disk-watch.ts';
+import { type BeforeRemoval, removalOf } from './group-removal.ts';
 import type { InitialData } from './groups/found-on-copy.ts';
 import { membersIn } from './groups/hosted-group.ts';
 import { Machines } from './groups/machines.ts';
-import { writeTombstone } from './groups/tombstone.ts';
 import { openHandoff } from './handoff/open-handoff.ts';
 import { answerPositions } from './handoff/own-positions.ts';
 import { EMPTY_JOIN_PLAN, planJoin } from './membership/founding.ts';
 import type { JoinPlan } from './membership/join-plan.ts';
 import { leaveCluster } from './membership/leaving.ts';
 import type { Participation } from './membership/participation.ts';
+import { MissedEntries } from './missed/missed-entries.ts';
 import type { NodeHostEvents } from './node-events.ts';
 import { NodeHost } from './node-host.ts';
 import { CLUSTER_GROUP, type NodeHostOptions, type NodePorts } from './node-ports.ts';
@@ -90,6 +92,8 @@ export interface OpenNodeOptions extends Participation, Pick<NodeHostOptions, 's
   readonly persist: PersistOptions | null;
   readonly trailingBytes: number;
   readonly keepFree?: DiskAmount;
+  /** See `MissedLimits`. */
+  readonly missedBytesMax?: number | undefined;
   readonly syncDelayMs: number;
   readonly logger: Logger;
   readonly version: string;
@@ -99,8 +103,7 @@ export interface OpenNodeOptions extends Participation, Pick<NodeHostOptions, 's
   readonly abilities?: readonly string[];
   /** Opens the database of a replication group. The database's directory already exists. */
   readonly openMachine: (group: GroupId, place: MachinePlace) => Promise<Machine>;
-  /** Called before the files of a group are deleted, and may move them elsewhere. */
-  readonly beforeRemoval?: (group: GroupId, directory: string, hasMoved: boolean) => Task<void>;
+  readonly beforeRemoval?: BeforeRemoval;
   readonly entryBlobs?: NodePorts['entryBlobs'];
   readonly events: NodeHostEvents;
   readonly journal?: StorageOptions['journal'] | undefined;
@@ -141,6 +144,7 @@ export interface OpenedNode {
   readonly storage: NodeStorage;
   readonly snapshots: SnapshotStore;
   readonly handoff: NodePorts['handoff'];
+  readonly missed: MissedEntries;
   readonly space: SpaceWatch;
   readonly disks: DiskWatch;
   readonly starvation: StarvationWatch;
@@ -212,7 +216,8 @@ async function open(options: OpenNodeOptions, undo: Undo): Promise<OpenedNode> {
 export function assembleHost(options: HostOptions, parts: HostParts): OpenedNode {
   const { clock, random, disk, undo, intercept = (same): NodePorts => same } = parts;
   const time = { clock, random };
-  const late: Late = { host: null, failure: null };
+  const late: Late = { host: null, disks: null, failure: null };
+  const fatal = (error: Error): void => failLate(late, error);
   const space = watchSpace(options, { ...time, disk, late, undo });
   const storage = openStorage({
     ...time,
@@ -223,7 +228,7 @@ export function assembleHost(options: HostOptions, parts: HostParts): OpenedNode
     id: options.id,
     defaultId: ownAddress(options) || LONELY_ID,
     version: options.version,
-    onFatal: (error) => failLate(late, error),
+    onFatal: fatal,
     onSpace: (low) => space.onJournal(low),
   });
   undo.defer(() => storage.journal.close());
@@ -238,14 +243,16 @@ export function assembleHost(options: HostOptions, parts: HostParts): OpenedNode
   undo.defer(() => calls.close());
   const shared = { ...time, transport, calls, snapshots };
   const handoff = handoffFor(options, { ...shared, disk }, { late, undo });
+  const missed = missedFor(options, { ...shared, disk, space }, { late, undo });
+  const kept = { handoff, missed };
   const ports: NodePorts = {
     ...shared,
     ...machines,
     logger: options.logger,
     journal,
     restored: (group) => storage.restored(group),
-    ...removalOf(storage, { snapshots, handoff, undo, late }, options),
-    handoff,
+    ...removalOf(storage, { ...kept, snapshots, undo, fatal }, options),
+    ...kept,
     entryBlobs: options.entryBlobs,
     isStuck: (id) => watches.disks.isStuck(id),
     directory: storage.port,
@@ -259,6 +266,7 @@ export function assembleHost(options: HostOptions, parts: HostParts): OpenedNode
   answerPositions(ports, host.groups);
   undo.defer(() => host.close());
   const watches = watchMachine({ ...ports, host, disk, journal }, options, undo);
+  late.disks = watches.disks;
   if (late.failure !== null) throw late.failure;
   return {
     ...shared,
@@ -267,8 +275,9 @@ export function assembleHost(options: HostOptions, parts: HostParts): OpenedNode
     storage,
     space,
     ...watches,
-    handoff,
-    groupsStored: () => [storage, directory, snapshots, handoff].flatMap((at) => at?.groups ?? []),
+    ...kept,
+    groupsStored: () =>
+      [storage, directory, snapshots, handoff, missed.files].flatMap((at) => at?.groups ?? []),
     checkFreeSpace: (bytes) => checkFreeSpace(disk, directory.snapshotsPath, bytes),
     start: () => host.start(options.peerAdvertise ?? transport.address ?? ownAddress(options)),
     leaveCluster: () => leave(host, { directory, clock }),
@@ -286,6 +295,7 @@ export function assembleHost(options: HostOptions, parts: HostParts): OpenedNode
  */
 interface Late {
   host: NodeHost | null;
+  disks: DiskWatch | null;
   failure: Error | null;
 }
 
@@ -309,6 +319,21 @@ function handoffFor(
   });
   undo.defer(() => handoff?.close());
   return handoff;
+}
+
+function missedFor(
+  options: HostOptions,
+  ports: Pick<OpenedNode, 'disk' | 'clock' | 'calls' | 'transport' | 'space'>,
+  { late, undo }: { readonly late: Late; readonly undo: Undo },
+): MissedEntries {
+  const missed = new MissedEntries({
+    ...options,
+    ...ports,
+    host: () => must(late.host, () => 'The node is not open yet'),
+    isDiskHanging: () => late.disks?.hangs === true,
+  });
+  undo.defer(() => missed.close());
+  return missed;
 }
 
 function watchMachine(
@@ -411,37 +436,6 @@ function ownAddress({ peerAdvertise, peerAddress }: HostOptions): Address {
 function rememberCluster({ directory, journal }: NodeStorage, cluster: ClusterId): void {
   directory.setCluster(cluster);
   journal.setCluster(cluster);
-}
-
-/** A directory goes last, because an interrupted removal is repeated while it exists. */
-function removalOf(
-  { directory, journal, discard }: NodeStorage,
-  parts: Pick<NodePorts, 'snapshots' | 'handoff'> & { undo: Undo; late: Late },
-  { beforeRemoval }: HostOptions,
-): Pick<NodePorts, 'removeGroup' | 'vacateGroup'> {
-  const { snapshots, handoff, undo, late } = parts;
-  const closing = { cancelled: false };
-  undo.defer(() => void (closing.cancelled = true));
-  function* removeFiles(group: GroupId, hasMoved: boolean): Task<void> {
-    discard(group);
-    snapshots.forget(group);
-    if (handoff !== undefined) yield* handoff.forget(group);
-    if (beforeRemoval !== undefined)
-      yield* beforeRemoval(group, directory.databaseLocation(group), hasMoved);
-    directory.removeDatabase(group);
-  }
-  const run = (removal: Task<void>, done: () => void): void =>
-    runTask(removal, closing, ({ error }) =>
-      error === null ? done() : failLate(late, QuorliteError.from(error, 'disk')),
-    );
-  return {
-    removeGroup: (group) => {
-      journal.forget(group, () => run(removeFiles(group, false), () => {}));
-      journal.flush();
-    },
-    vacateGroup: (group, tombstone, done) =>
-      writeTombstone(journal, { group, tombstone }, () => run(removeFiles(group, true), done)),
-  };
 }
 
 function openDisk(syncDelayMs: number): Disk {

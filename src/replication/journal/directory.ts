@@ -339,6 +339,7 @@ function clear(disk: Disk, path: string): void {
     'snapshots',
     'history',
     'handoff',
+    'missed',
     ...namesIn('blobs').flatMap(namesIn),
     ...namesIn('blobs'),
     'blobs',

@@ -21,7 +21,7 @@ import {
   SEGMENT_HEADER_BYTES,
   segmentName,
 } from './segment.ts';
-import { SMALL_SEGMENT_BYTES, Spares } from './spares.ts';
+import { SMALL_SEGMENT_BYTES, Spares, STARTING_SEGMENT_BYTES } from './spares.ts';
 
 /** A journal that was recovered and can be written to. */
 export interface OpenedJournal {
@@ -129,9 +129,10 @@ function startWriting(
   const changes: Change[] = [];
   for (const repair of conclusion.repairs) writeChange(writer, repair, changes);
 
-  const startsSmall = ledger.liveBytes < SMALL_SEGMENT_BYTES;
+  const isAlmostEmpty = ledger.liveBytes < SMALL_SEGMENT_BYTES;
+  const startingBytes = isAlmostEmpty ? SMALL_SEGMENT_BYTES : STARTING_SEGMENT_BYTES;
   const spares = new Spares(
-    { ...options, count: options.spares, startsSmall },
+    { ...options, count: options.spares, startingBytes },
     identity,
     nextSegment(files),
   );

@@ -87,3 +87,12 @@ test('a journal lends only a spare file that is enough, and reports little space
   clock.advance(2000);
   assert.partialDeepStrictEqual(journal.status(), { spares: 2, spaceLow: false });
 });
+
+test('a start writes no segment of the full size', () => {
+  const clock = new TestClock();
+  const disk = testDisk(clock);
+  run(disk, clock, [600_000, 600_000]);
+  openTestJournal(disk, clock, { ...OPTIONS, segmentBytes: 16 * MEBIBYTE });
+  clock.drain();
+  assert.equal(sizesOf(disk).at(-1), 4);
+});

@@ -22,6 +22,9 @@ const LENT_MS = 5000;
 /** The size of a segment while the journal is almost empty. */
 export const SMALL_SEGMENT_BYTES = 1_048_576;
 
+/** The size otherwise, until the journal has filled a segment. Each start writes one. */
+export const STARTING_SEGMENT_BYTES = 4_194_304;
+
 /** With less free space, the disk may soon be full, so the spares have their full size. */
 const AMPLE_BYTES = 1024 * 1024 * 1024;
 
@@ -31,8 +34,8 @@ export interface SparesOptions {
   readonly clock: Clock;
   readonly directory: string;
   readonly segmentBytes: number;
-  /** Whether new segments are small until `grow` is called. */
-  readonly startsSmall: boolean;
+  /** The size of new segments until `grow` is called. */
+  readonly startingBytes: number;
   /** Number of spare segments to keep ready. */
   readonly count: number;
   /** Called on any disk error other than a full disk or too many open files. */
@@ -67,7 +70,7 @@ export class Spares {
   #making: Making | null = null;
   #nextSeq: number;
   #attempts = 0;
-  #isSmall: boolean;
+  #isSmall = true;
   #low = false;
   #retry: Timer | null = null;
   #stopped = false;
@@ -77,7 +80,6 @@ export class Spares {
     this.#options = options;
     this.#identity = identity;
     this.#nextSeq = nextSeq;
-    this.#isSmall = options.startsSmall;
   }
 
   /** The number of spare segments that are ready for use. */
@@ -288,9 +290,9 @@ export class Spares {
   }
 
   #segmentBytes(): number {
-    const { disk, directory, segmentBytes } = this.#options;
-    if (!this.#isSmall || segmentBytes <= SMALL_SEGMENT_BYTES) return segmentBytes;
-    return disk.freeBytes(directory) < AMPLE_BYTES ? segmentBytes : SMALL_SEGMENT_BYTES;
+    const { disk, directory, segmentBytes, startingBytes } = this.#options;
+    if (!this.#isSmall || segmentBytes <= startingBytes) return segmentBytes;
+    return disk.freeBytes(directory) < AMPLE_BYTES ? segmentBytes : startingBytes;
   }
 
   #plan(seq: number, bytes: number, createdAt: number): SegmentPlan {

@@ -1,3 +1,4 @@
+import { outgoingRunOf } from './compacted-entries.ts';
 import type { Index } from './entry.ts';
 import type { Progress } from './progress.ts';
 import { isVoter } from './quorum.ts';
@@ -36,7 +37,7 @@ export function sendAppends(state: State, leader: Leader): void {
     sendEntries(state, progress);
     if (progress.state === 'replicate') {
       if (progress.verifyDue || (notice && needsCommitNotice(state, progress))) {
-        sendAppend(state, progress, progress.next - 1);
+        sendAppend(state, progress, 0);
       }
     }
     progress.noticeNow = false;
@@ -79,10 +80,8 @@ function sendEntries(state: State, progress: Progress): void {
   const { settings, log } = state;
   const { inflight } = progress;
   if (progress.mayProbe) {
-    const after = progress.next - 1;
-    const through = throughOf(state, after);
-    const isLarge = through > after && log.bytes(after, through) > REPEATED_BYTES_MAX;
-    sendAppend(state, progress, progress.hasProbed && isLarge ? after : through);
+    const isBare = progress.hasProbed && isLarge(state, progress.next - 1);
+    sendAppend(state, progress, isBare ? 0 : settings.appendBytesMax);
     return;
   }
   while (
@@ -91,40 +90,39 @@ function sendEntries(state: State, progress: Progress): void {
     inflight.count < settings.windowMessages &&
     inflight.bytes < settings.windowBytes
   ) {
-    sendAppend(state, progress, throughOf(state, progress.next - 1));
+    sendAppend(state, progress, settings.appendBytesMax);
   }
 }
 
-/** Returns the last index that fits in one append message whose first entry is `after + 1`. */
-function throughOf(state: State, after: Index): Index {
-  const { log, settings } = state;
-  if (after >= log.last || after < log.start.index) return after;
-  return log.throughWithin(after, settings.appendBytesMax);
+/** Whether the append whose first entry is `after + 1` may be too large to repeat. */
+function isLarge({ log, settings }: State, after: Index): boolean {
+  if (log.term(after) === null) return true;
+  return log.bytes(after, log.throughWithin(after, settings.appendBytesMax)) > REPEATED_BYTES_MAX;
 }
 
-function sendAppend(state: State, progress: Progress, through: Index): void {
+function sendAppend(state: State, progress: Progress, bytesMax: number): void {
   const { log } = state;
-  const after = progress.next - 1;
-  const term = log.term(after);
-  if (term === null) {
+  const run = outgoingRunOf(state, { after: progress.next - 1, bytesMax });
+  if (run === null) {
     progress.becomeSnapshot(log.start);
     state.outbox.requestSnapshot({ to: progress.id, minimum: log.start });
     return;
   }
+  const { previous, entries, through, bytes } = run;
   state.outbox.send({
     kind: 'append',
     from: state.id,
     to: progress.id,
     term: state.term,
-    previous: { index: after, term },
-    entries: log.entries(after, through),
+    previous,
+    entries,
     commit: state.commit,
     readSequence: state.readSequence,
     sentAtMs: state.now,
   });
   progress.verifyDue = false;
   progress.toldCommit = Math.max(progress.toldCommit, Math.min(state.commit, through));
-  progress.sent(through, log.bytes(after, through));
+  progress.sent(through, bytes);
 }
 
 /** Whether the peer has yet to be told that some of the entries sent to it are committed. */

@@ -2,6 +2,7 @@ import { assert } from '../../base/pure/assert.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
 import { between } from '../../base/pure/prng.ts';
 import type { Random } from '../../base/pure/prng.ts';
+import { type CompactedEntries, NONE_KEPT } from './compacted-entries.ts';
 import { ConfigHistory } from './config-history.ts';
 import type { Config } from './config.ts';
 import type { Leadership, SnapshotMark } from './effects.ts';
@@ -33,6 +34,8 @@ export interface Restored {
   readonly replacesLog?: true;
   /** Default: the whole log stays in memory. */
   readonly memory?: LogMemory | undefined;
+  /** Default: none are kept. */
+  readonly compacted?: CompactedEntries | undefined;
 }
 
 /** State specific to the current role. It is discarded when the role changes. */
@@ -179,6 +182,7 @@ export class State {
   readonly settings: Settings;
   readonly random: Random;
   readonly log: Log;
+  readonly compacted: CompactedEntries;
   readonly configs: ConfigHistory;
   readonly writes: Writes;
   readonly outbox: Outbox = new Outbox();
@@ -240,6 +244,7 @@ export class State {
     const configs = entries.filter(({ kind }) => kind === 'config');
     this.configs = new ConfigHistory(mark, configs);
     this.log = openLog(mark, entries, restored.memory);
+    this.compacted = restored.compacted ?? NONE_KEPT;
     this.writes = new Writes(this.log.last);
     if (restored.replacesLog === true) this.writes.installed(mark);
     this.followerReads = new FollowerReads(context.random);

@@ -37,7 +37,7 @@ export interface CompactionOptions {
   /** Returns the index of the last applied entry. */
   readonly applied: () => Index;
   readonly schedule: () => void;
-  /** For a witness: calls `done` with whether the entries up to `index` may leave the log. */
+  /** Saves what other members lack, and tells whether the entries up to `index` may leave. */
   readonly keepForOthers?: (index: Index, done: (mayCompact: boolean) => void) => void;
   /** Called just before the entries up to `index` leave the log. */
   readonly beforeCompaction?: (index: Index) => void;

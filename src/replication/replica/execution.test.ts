@@ -408,3 +408,16 @@ for (const [end, outcome] of [
     assert.deepEqual(outcomes, [outcome]);
   });
 }
+
+test('a new leader ends an unfinished transaction although no command arrives', () => {
+  const group = new TestGroup(ABC, {});
+  const { machine, replica } = group.node('a');
+  const commands = (): number =>
+    replica.raft
+      .entries(replica.raft.first - 1, replica.raft.last)
+      .filter(({ kind }) => kind === 'normal').length;
+  Object.defineProperty(machine, 'hasUnfinished', { get: () => commands() === 0 });
+  group.lead('a');
+  group.clock.advance(1000);
+  assert.equal(commands(), 1);
+});

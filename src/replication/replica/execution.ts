@@ -176,7 +176,7 @@ export class Execution {
       this.whenFree = null;
     }
     if (this.refuses && this.#core.refusal === null) this.#refuseForFullDisk();
-    if (this.#proposals.waiting === 0) return;
+    if (this.#proposals.waiting === 0) return this.#discardUnfinished();
     const reason = this.#core.refusal;
     if (reason !== 'overloaded') this.#isFilled = false;
     if (this.#isFilled) return;
@@ -187,6 +187,17 @@ export class Execution {
   /** Whether a long command runs, or a transaction is open. */
   get isBusy(): boolean {
     return this.#holder !== null;
+  }
+
+  /**
+   * Ends a transaction that an earlier leader has left unfinished. No checkpoint can pass its
+   * entries, and the next command, which would discard them too, may never come.
+   */
+  #discardUnfinished(): void {
+    const isAbandoned = this.#ready && !this.isBusy && this.#machine.hasUnfinished === true;
+    if (!isAbandoned || this.#core.refusal !== null) return;
+    const entry = this.#machine.finish();
+    if (this.#ready) this.#add(entry, []);
   }
 
   #stop(reason: string): void {

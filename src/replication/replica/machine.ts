@@ -20,6 +20,12 @@ export interface Machine {
   /** A hash of all applied entries. Nodes that have applied the same index have the same digest. */
   readonly digest: string;
 
+  /** The size of the state. Default: unknown. */
+  readonly bytes?: number;
+
+  /** Whether the newest entry is in the middle of a transaction. `finish` then discards that. */
+  readonly hasUnfinished?: boolean;
+
   /** How long the periodic checkpoint of the present changes may be put off. Default: 0. */
   readonly checkpointDelayMs?: number;
 

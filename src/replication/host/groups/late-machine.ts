@@ -77,6 +77,14 @@ export class LateMachine implements Machine {
     return this.#machine?.hasChanges ?? false;
   }
 
+  get bytes(): number {
+    return this.#machine?.bytes ?? 0;
+  }
+
+  get hasUnfinished(): boolean {
+    return this.#machine?.hasUnfinished ?? false;
+  }
+
   get checkpointDelayMs(): number {
     return this.#machine?.checkpointDelayMs ?? 0;
   }

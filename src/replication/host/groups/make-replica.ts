@@ -12,16 +12,18 @@ import type { Index } from '../../raft/entry.ts';
 import { completeOptions } from '../../raft/options.ts';
 import { Raft, type Restored } from '../../raft/raft.ts';
 import { discardEntries } from '../../raft/stored-entries.ts';
-import { PERSIST_DEFAULT } from '../../replica/compaction.ts';
+import { type CompactionOptions, PERSIST_DEFAULT } from '../../replica/compaction.ts';
 import type { Core, CoreMessage } from '../../replica/core.ts';
 import type { Machine } from '../../replica/machine.ts';
 import type { Measures } from '../../replica/measures.ts';
 import { Replica } from '../../replica/replica.ts';
 import { TOPIC } from '../../replica/topics.ts';
 import type { Chains } from '../chains/chains.ts';
+import type { Handoff } from '../handoff/handoff.ts';
 import type { Host } from '../host.ts';
 import { adviceOnLostWrites, holderOfLostWrites } from '../identity/lost-state.ts';
 import {
+  CLUSTER_GROUP,
   handoffOf,
   isWitness,
   type NodeHostOptions,
@@ -101,7 +103,7 @@ export function makeReplica(parts: ReplicaParts): MadeReplica {
     persist: options.persist ?? PERSIST_DEFAULT,
     trailingBytes: options.trailingBytes,
     isWitness: isWitness(options, group),
-    ...(handoff && { keepForOthers: (index, done) => handoff.keep(replica, index, done) }),
+    ...keepingOf(parts, handoff, () => replica),
     beforeCompaction: (index) => reportCompaction(parts, core, index),
     port: {
       send: sendPaced,
@@ -133,6 +135,22 @@ export function makeReplica(parts: ReplicaParts): MadeReplica {
   return { replica, unfinished: start.unfinished };
 }
 
+function keepingOf(
+  { group, machine, ports: { missed } }: ReplicaParts,
+  handoff: Handoff | null,
+  replica: () => Replica,
+): Pick<CompactionOptions, 'keepForOthers'> {
+  if (handoff !== null)
+    return { keepForOthers: (index, done) => handoff.keep(replica(), index, done) };
+  if (missed?.isEnabled !== true || group === CLUSTER_GROUP) return {};
+  return {
+    keepForOthers: (through, done) => {
+      const leaving = { replica: replica(), through, stateBytes: machine.bytes ?? 0 };
+      missed.keep(leaving, () => done(true));
+    },
+  };
+}
+
 function reportCompaction({ group, ports }: ReplicaParts, core: Core, index: Index): void {
   const entryBlobs = ports.entryBlobs?.();
   if (entryBlobs?.mayHave(group))
@@ -150,7 +168,8 @@ function makeCore({ group, options, ports, chains }: ReplicaParts, restored: Res
     ...SENDING,
   });
   const memory = ports.journal.logMemory;
-  const start = [{ ...restored, memory }, ports.random, ports.clock.now()] as const;
+  const compacted = ports.missed?.compactedOf(group);
+  const start = [{ ...restored, memory, compacted }, ports.random, ports.clock.now()] as const;
   if (!chains.has(group)) return new Raft(settings, ...start);
   const timing = { retryMs: heartbeatIntervalMs, patienceMs: 2 * electionTimeoutMs };
   return new Chain({ ...settings, incarnation, ...timing }, ...start);

@@ -4,7 +4,8 @@ import { checksum } from '../../../base/disk/crc.ts';
 import { ByteReader, ByteWriter } from '../../../base/pure/bytes.ts';
 import type { GroupId } from '../../../base/pure/ids.ts';
 import { readEntries, writeEntries } from '../../peer/message-codec.ts';
-import type { Entry, Index, Position } from '../../raft/entry.ts';
+import type { EntryRun } from '../../raft/compacted-entries.ts';
+import type { Entry, Index } from '../../raft/entry.ts';
 import { entryBytes } from '../../raft/log.ts';
 
 /** A file with the committed entries (after, through] of a group. Its name has these fields. */
@@ -16,11 +17,7 @@ export interface HandoffFile {
   readonly bytes: number;
 }
 
-/** Consecutive entries, and the position before the first. */
-export interface EntryRun {
-  readonly previous: Position;
-  readonly entries: readonly Entry[];
-}
+export type { EntryRun };
 
 const VERSION = 1;
 const CHECKSUM_BYTES = 4;

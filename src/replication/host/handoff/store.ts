@@ -28,7 +28,7 @@ const ATTACHED_BYTES = 8_388_608;
 
 const NO_FILES: readonly HandoffFile[] = [];
 
-/** Its tasks must not overlap. All methods may throw a `QuorliteError` of the disk. */
+/** The tasks of a group must not overlap. All methods may throw a `QuorliteError` of the disk. */
 export class HandoffStore {
   /** The number of files with entries, and the sum of their `bytes`. */
   readonly total: { files: number; bytes: number } = { files: 0, bytes: 0 };

@@ -7,6 +7,7 @@
  */
 
 import { FREE_BYTES } from '../../../base/disk/free-space.ts';
+import { finished } from '../../../base/disk/task.ts';
 import type { GroupId } from '../../../base/pure/ids.ts';
 import type { DatabaseRecord } from '../../../cluster/catalog/records.ts';
 import { type Parts, STEP_MS } from '../../../cluster/control/parts.ts';
@@ -18,6 +19,7 @@ import {
 import { BlobSet } from '../../../database/blobs/blob-set.ts';
 import type { BlobId, BlobRef } from '../../../database/blobs/format.ts';
 import { blobsInHandoff } from '../../../database/blobs/handoff-blobs.ts';
+import { blobsInMissed } from '../../../database/blobs/missed-blobs.ts';
 import type { PinWatch } from '../../../database/blobs/pins.ts';
 import { compactionPointOf, isNamedBy, type LoggedUse } from '../../../database/blobs/reach.ts';
 import { blobRowsIn } from '../../../database/blobs/rows.ts';
@@ -133,7 +135,19 @@ export class BlobCollection {
           if (this.#isPauseDue()) await this.#pace.pause();
         }
       });
+      await this.#markMissed(group);
     });
+  }
+
+  async #markMissed(group: GroupId): Promise<void> {
+    const { files } = this.#parts.node.opened.missed;
+    const ids = await blobsInMissed(files, group, this.#pace);
+    this.#inLogs.addAll(ids);
+    // A follower would wait for a blob that may be on no node. A snapshot does without it.
+    if (this.#doubted.values().some((id) => ids.has(id)))
+      files.release({ group, through: Infinity });
+    // After a crash, no deleted file may bring back an entry whose blobs are gone.
+    await finished(files.sync());
   }
 
   /**

@@ -115,6 +115,7 @@ export class BlobCollector {
     const groups = this.#foldersOf(blobs).map(({ id, endedMs }) => [
       [id, endedMs],
       [opened.handoff?.baseOf(id)?.id, opened.handoff?.filesOf(id)[0]?.after],
+      opened.missed.files.filesOf(id)[0]?.after,
       [history.records(id), history.standingOf(id), history.oldest(id)?.index],
     ]);
     return JSON.stringify([blobs.changes, groups]);
