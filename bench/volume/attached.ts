@@ -31,7 +31,7 @@ const DEATHS = ['killed', 'silent'] as const;
 /** The commands that hold volumes on one machine, by volume. */
 type Holders = ReadonlyMap<string, Program>;
 
-/** Processes give their memory back, and databases fall asleep, within this time. */
+/** Processes give their memory back within this time. */
 const SETTLE_MS = 70_000;
 
 /** Prints when it has the mount, adds a row and a file, and prints the number of rows. */

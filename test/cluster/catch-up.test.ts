@@ -49,6 +49,7 @@ test('catch-up: a follower whose entries were compacted away gets a snapshot', a
   await using cluster = await TestCluster.start(3, {
     compactBytes: 200_000,
     trailingBytes: 20_000,
+    missedBytesMax: 0,
   });
   await execute(cluster.node(0).database, ['CREATE TABLE t (id INTEGER PRIMARY KEY, v TEXT)']);
   await cluster.stop(2);

@@ -11,7 +11,7 @@ import { FaultCluster, loopbackSpecs, STABLE_LEADER } from './cluster.ts';
 import { Load } from './load.ts';
 
 /** `serve` arguments that keep the log so short that a node that was down needs a snapshot. */
-const SHORT_LOG = ['--compact-bytes', '64KiB', '--trailing-bytes', '4KiB'];
+const SHORT_LOG = ['--compact-bytes', '64KiB', '--trailing-bytes', '0'];
 
 /**
  * A cluster of three nodes. One was killed, and has missed entries that the others have since

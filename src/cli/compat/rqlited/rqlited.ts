@@ -145,6 +145,8 @@ export function settingsFrom(flags: Flags, options: ServeOptions, logger: Logger
     trailingBytes: flags.has('raft-snap')
       ? Math.min(trailingBytes, entries * TRAILING_BYTES_PER_ENTRY)
       : trailingBytes,
+    // With this flag, a node that has missed so many entries must get a snapshot.
+    ...(flags.has('raft-snap') && { missedBytesMax: 0 }),
     http: http && {
       ...http,
       allowAnonymous: true,
