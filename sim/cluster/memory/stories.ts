@@ -1,6 +1,7 @@
 /** Other stories on nodes with so little memory that most entries and pages are in files. */
 
 import { must } from '../../../src/base/pure/assert.ts';
+import { ABSENCE_STORIES } from '../absence/stories.ts';
 import type { Cluster } from '../cluster.ts';
 import { drawFaults, drawQuiet } from '../draw-plan.ts';
 import type { Plan } from '../plan.ts';
@@ -30,6 +31,7 @@ export const MEMORY_STORIES: readonly Story[] = [
   { ...variant(named(CLIENT_STORIES, 'mixed'), 'memory/mixed', TINY), weight: 25 },
   { ...variant(named(VOLUME_STORIES, 'volume/large'), 'memory/volume', TINY), weight: 10 },
   variant(named(SURVIVAL_STORIES, 'survival/restarts'), 'memory/witness', TINY),
+  variant(named(ABSENCE_STORIES, 'absence/restarts'), 'memory/absence', TINY),
 ];
 
 /** No node's metrics may ever show more than the limits. */

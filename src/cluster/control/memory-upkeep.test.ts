@@ -13,7 +13,7 @@ const MIB = 1_048_576;
 type Sizes = Partial<Record<'log' | 'pages' | 'overhead' | 'rows', number>>;
 
 /** Returns the databases whose cuts begin within two seconds, with 40 MiB for all logs. */
-function cutsOf(all: readonly Sizes[], cutsEnd = false): number[] {
+function cutsOf(all: readonly Sizes[], { cutsEnd = false, members = ['self'] } = {}): number[] {
   const clock = new ManualClock();
   const cuts: number[] = [];
   const sum = (name: keyof Sizes) => all.reduce((bytes, one) => bytes + (one[name] ?? 0) * MIB, 0);
@@ -36,8 +36,15 @@ function cutsOf(all: readonly Sizes[], cutsEnd = false): number[] {
   const node = {
     options: { trailingBytes: 8 * MIB },
     machines: new Map(machines.entries()),
-    host: { groups: { awake: all.length, awakeIds: [...all.keys()], replica } },
-    opened: { disks: { hangs: false }, storage: { journal: { logMemory } } },
+    host: {
+      config: { members },
+      groups: { awake: all.length, awakeIds: [...all.keys()], replica },
+    },
+    opened: {
+      transport: { connected: () => [] },
+      disks: { hangs: false },
+      storage: { journal: { logMemory } },
+    },
   };
   const scope = new Scope({ clock, logger: silentLogger });
   keepUpMemory({ node, clock, scope } as unknown as Parts);
@@ -60,5 +67,13 @@ test('what no file takes is worth any checkpoint', () => {
 });
 
 test('a cut that frees nothing is not repeated at once', () => {
-  assert.deepEqual(cutsOf([{ log: 35 }], true), [0]);
+  assert.deepEqual(cutsOf([{ log: 35 }], { cutsEnd: true }), [0]);
+});
+
+test('short logs that fill the memory cause no cuts of a busy one', () => {
+  assert.deepEqual(cutsOf([{ log: 2 }, ...Array<Sizes>(40).fill({ log: 0.8 })]), []);
+});
+
+test('logs stay whole while a member is away', () => {
+  assert.deepEqual(cutsOf([{ log: 35 }], { members: ['self', 'other'] }), []);
 });

@@ -1,7 +1,7 @@
 /**
  * Logs and recent pages keep their limits by moving to temporary files (`LogMemory`, `PageFrames`).
  * Before a log has to move, it is cut here if its checkpoint writes less than the move would.
- * Compaction keeps what an absent member lacks, so a cut causes no snapshot.
+ * As in any compaction, the entries that a member lacks go to `host/missed`.
  */
 
 import type { GroupId } from '../../base/pure/ids.ts';
@@ -77,15 +77,31 @@ class LogCuts {
         machines.get(group)?.changes.unsavedBytes ?? 0;
       yield { bytesOf, bytesMin: halfOfMean(rowBytes), isSpooled: false };
     }
-    if (bytes > SHORT_FROM * limits.allBytes)
+    const shortBytes = SHORT_FROM * limits.allBytes;
+    if (bytes > shortBytes && this.#cuttableBytes > shortBytes && !this.#isMemberAway)
       yield { bytesOf: ({ logBytes }) => logBytes, bytesMin: CUT_BYTES_MIN, isSpooled: true };
   }
 
+  /** Other logs move to their files once, which is no reason to cut a busy one again and again. */
+  get #cuttableBytes(): number {
+    const sizes = this.#replicas.map(({ logBytes }) => (logBytes < CUT_BYTES_MIN ? 0 : logBytes));
+    return sizes.reduce((sum, bytes) => sum + bytes, 0);
+  }
+
+  /** A cut would then only move the entries to other files, which may have no room. */
+  get #isMemberAway(): boolean {
+    const { host, opened } = this.#parts.node;
+    return opened.transport.connected().length < host.config.members.length - 1;
+  }
+
+  get #replicas(): Replica[] {
+    const { groups } = this.#parts.node.host;
+    return groups.awakeIds.flatMap((group) => groups.replica(group) ?? []);
+  }
+
   #relieve({ bytesOf, bytesMin, isSpooled }: Shortage): void {
-    const { node, clock } = this.#parts;
-    const { groups } = node.host;
-    const largestFirst = groups.awakeIds
-      .flatMap((group) => groups.replica(group) ?? [])
+    const { clock } = this.#parts;
+    const largestFirst = this.#replicas
       .filter((one) => bytesOf(one) >= bytesMin && !this.#cutting.has(one))
       .filter((one) => clock.now() >= (this.#retryAt.get(one) ?? 0))
       .sort((a, b) => bytesOf(b) - bytesOf(a));

@@ -66,10 +66,7 @@ export interface DatabaseNodeEvents {
   onStopped(error: Error): void;
 }
 
-/**
- * A node and its databases. Databases are identified here by the id of their replication group; the
- * catalog layer maps names to these ids.
- */
+/** A node and its databases, by the id of their replication group. The catalog has their names. */
 export class DatabaseNode {
   readonly clock: ClusterClock;
   readonly uploads: UploadParts;

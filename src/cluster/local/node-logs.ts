@@ -118,8 +118,8 @@ export function lastWriteMsOf(machine: DatabaseMachine | null, log: StoredEntrie
 }
 
 function lastWriteIn({ core }: Replica): Position {
-  const index = core.first - 1;
-  return lastWriteAmong(core.entries(index, core.last), { index, term: core.term(index) ?? 0 });
+  const index = core.lastCommand(core.last);
+  return { index, term: core.term(index) ?? 0 };
 }
 
 /** Any entry up to the `start` of a log may have been a write. */

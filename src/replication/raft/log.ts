@@ -120,6 +120,15 @@ export class Log {
     return new LazyEntry(index, this.#spanAt(index), this.#readLate);
   }
 
+  /** Returns the last command up to `through`, or else the log's start. It reads no data. */
+  lastCommand(through: Index): Index {
+    const at = this.#spans.findLastIndex(
+      ({ first, kind }) => first <= through && kind === 'normal',
+    );
+    if (at === -1) return this.#start.index;
+    return Math.min(through, (this.#spans[at + 1]?.first ?? this.last + 1) - 1);
+  }
+
   /** Returns the last entry of each kind that the log has, in log order. */
   lastOfEachKind(): Entry[] {
     const ends = new Map<EntryKind, Index>();

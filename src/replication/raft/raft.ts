@@ -133,6 +133,11 @@ export class Raft {
     return this.#state.log.overheadBytes;
   }
 
+  /** See `Log.lastCommand`. */
+  lastCommand(through: Index): Index {
+    return this.#state.log.lastCommand(through);
+  }
+
   /** See `Log.throughWithin`. */
   throughWithin(after: Index, bytesMax: number): Index {
     return this.#state.log.throughWithin(after, bytesMax);

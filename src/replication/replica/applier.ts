@@ -13,12 +13,12 @@ const TURN_MS = 5;
 const RANGE_ENTRIES_MAX = 4;
 
 /** After an entry of this size, the time is checked at once, and against a shorter limit. */
-const LARGE_ENTRY_BYTES = 32_768;
+export const LARGE_ENTRY_BYTES = 32_768;
 const LARGE_TURN_MS = 1;
 
 /** The replica operations that the applier uses. */
 export interface ApplierPort {
-  /** Returns the committed entries with an index above `after`, up to and including `through`. */
+  /** Returns the committed entries in (after, through], or only the first if they are large. */
   entries(after: Index, through: Index): readonly Entry[];
   /** Index of the last entry of the log. */
   last(): Index;

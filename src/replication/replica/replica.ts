@@ -5,7 +5,7 @@ import type { ConfigChange } from '../raft/config.ts';
 import type { Effects, Leadership } from '../raft/effects.ts';
 import type { Entry, Index } from '../raft/entry.ts';
 import type { Raft, TransferOutcome } from '../raft/raft.ts';
-import { AppliedWaits, Applier } from './applier.ts';
+import { AppliedWaits, Applier, LARGE_ENTRY_BYTES } from './applier.ts';
 import { Carry } from './carry.ts';
 import { Compaction } from './compaction.ts';
 import { type Core, type CoreMessage, deliver, isDispensable } from './core.ts';
@@ -73,7 +73,8 @@ export class Replica {
       machine,
       clock,
       port: {
-        entries: (after, through) => core.entries(after, through),
+        entries: (after, through) =>
+          core.entries(after, Math.min(through, core.throughWithin(after, LARGE_ENTRY_BYTES))),
         last: () => core.last,
         onApplied: (entries, through) => this.#onApplied(entries, through),
         onDamaged: () => this.repair.onDamagedEntry(),
@@ -153,12 +154,11 @@ export class Replica {
     return this.#leaderChanges.elections;
   }
 
-  /** The number of leader changes seen. */
   get leaderChanges(): number {
     return this.#leaderChanges.count;
   }
 
-  /** The total size of the log entries in memory. */
+  /** The total size of the log entries. */
   get logBytes(): number {
     return this.#compaction.logBytes;
   }

@@ -1,8 +1,11 @@
+import { checksum } from '../../base/disk/crc.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { PAGE_BYTES } from './base-file.ts';
 import { FRAME, type SharedFrames, viewOf } from './frames.ts';
 import type { PageIndex } from './page-index.ts';
 import { SpillFile } from './spill-file.ts';
+
+const spilledPage = Buffer.allocUnsafeSlow(PAGE_BYTES);
 
 /** The storage of page contents, in a form that can be posted to other threads. */
 export interface SharedContents {
@@ -35,7 +38,8 @@ export class PageContents {
   read(position: number, length: number, into: Uint8Array, at: number): void {
     const slot = Math.floor(position / PAGE_BYTES);
     if (slot >= this.memorySlots) {
-      this.spill.read(position - this.memorySlots * PAGE_BYTES, length, into, at);
+      const offset = position % PAGE_BYTES;
+      this.#readSpilled(slot).copy(into, at, offset, offset + length);
       return;
     }
     const frame = this.#index.frame(slot);
@@ -45,6 +49,14 @@ export class PageContents {
     if (start >= frames.bytes.length) frames.bytes = viewOf(frames.bytes.buffer);
     // `Buffer.copy` is twice as fast as `Uint8Array.set`, which copies shared memory word by word.
     frames.bytes.copy(into, at, start, start + length);
+  }
+
+  /** The file is never synced, so only the checksum shows that the disk has lost a write. */
+  #readSpilled(slot: number): Buffer {
+    this.spill.read((slot - this.memorySlots) * PAGE_BYTES, PAGE_BYTES, spilledPage, 0);
+    if (checksum(spilledPage) === this.#index.sum(slot)) return spilledPage;
+    const text = 'Cannot read a page from its temporary file: its bytes have changed';
+    throw new QuorliteError('disk', `${text}. Check the disk, and restart the node`);
   }
 }
 

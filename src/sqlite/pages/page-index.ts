@@ -27,7 +27,7 @@ const SLOTS_MAX = 2 ** 25;
  * - int32: the slot (storage location) of the page's next older version
  * - int32: the page number
  * - int32: 1 if this page content is also in the database file
- * - int32: the frame that holds the content, if the slot is in memory
+ * - int32: the frame that holds the content, or its checksum if that is in the temporary file
  */
 const RECORD_BYTES = 32;
 const DOUBLES = RECORD_BYTES / 8;
@@ -97,7 +97,16 @@ export class PageIndex {
     return this.#integers[slot * INTEGERS + FRAME] ?? 0;
   }
 
+  /** The checksum of a slot in the temporary file. */
+  sum(slot: number): number {
+    return this.frame(slot) >>> 0;
+  }
+
   // Only the thread that created the index may use the members below.
+
+  setSum(slot: number, sum: number): void {
+    this.setFrame(slot, sum);
+  }
 
   /** Call it after `setPage`. */
   setFrame(slot: number, frame: number): void {

@@ -4,6 +4,8 @@
  * the `SlotsOwner` evicts them if main.db has the same content.
  */
 
+import { checksum } from '../../base/disk/crc.ts';
+import { FREE_BYTES } from '../../base/disk/free-space.ts';
 import { assert } from '../../base/pure/assert.ts';
 import { PAGE_BYTES } from './base-file.ts';
 import { FIRST_FRAME, FRAME, type FrameHolder, type PageFrames } from './frames.ts';
@@ -65,6 +67,8 @@ export interface SlotsOptions {
   /** The most that the memory slots take of the frames. */
   readonly memoryBytes: number;
   readonly spillPath: string;
+  /** The free space of the disk with the temporary file. Default: plenty. */
+  readonly freeBytes?: () => number;
 }
 
 /** Allocates page-sized storage slots for one database, or for one long transaction. */
@@ -74,6 +78,7 @@ export class Slots implements FrameHolder {
   readonly contents: PageContents;
   readonly #index: PageIndex;
   readonly #owner: SlotsOwner;
+  readonly #freeBytes: () => number;
   /** Free slots in memory. The most recently freed is reused first. */
   readonly #freeMemory: number[] = [];
   /** Free slots in the temporary file. */
@@ -92,7 +97,7 @@ export class Slots implements FrameHolder {
   #isClosed = false;
 
   constructor(options: SlotsOptions, index: PageIndex, owner: SlotsOwner) {
-    const { frames, memoryBytes, spillPath } = options;
+    const { frames, memoryBytes, spillPath, freeBytes = (): number => Infinity } = options;
     const memorySlots = Math.floor(memoryBytes / PAGE_BYTES);
     this.frames = frames;
     this.share = { frames: frames.share, memorySlots, spillPath };
@@ -100,6 +105,7 @@ export class Slots implements FrameHolder {
     this.contents.spill.remove();
     this.#index = index;
     this.#owner = owner;
+    this.#freeBytes = freeBytes;
     this.#spillEnd = memorySlots;
     this.#evictionCursor = memorySlots;
     this.#recent = new Uint8Array(memorySlots);
@@ -202,8 +208,12 @@ export class Slots implements FrameHolder {
 
   shed(count: number): void {
     const missing = this.#evictSaved(count, true);
+    if (missing === 0) return;
     // The sweep also counts the one page that may not move.
-    if (missing > 0) this.#sweep(missing + 1, { rounds: 1 });
+    const victims = this.#sweep(missing + 1, { rounds: 1 });
+    // The last space is for the journal, and for the checkpoint that frees the temporary file.
+    const hasRoom = victims.length > 0 && this.#freeBytes() >= FREE_BYTES.temporary;
+    this.#spillAll(hasRoom ? victims : []);
   }
 
   dropSaved(): void {
@@ -227,7 +237,7 @@ export class Slots implements FrameHolder {
 
   #freeFrame(slot: number): void {
     const frame = this.#index.frame(slot);
-    if (frame === FRAME.zeros) return;
+    if (!this.isMemory(slot) || frame === FRAME.zeros) return;
     this.#index.setFrame(slot, FRAME.zeros);
     this.frames.free(frame);
   }
@@ -249,11 +259,12 @@ export class Slots implements FrameHolder {
    */
   #refillReserve(): void {
     this.#owner.reclaim();
-    this.#sweep(this.#evictSaved(this.#reserve - this.freeMemory, false), { rounds: 2 });
+    const missing = this.#evictSaved(this.#reserve - this.freeMemory, false);
+    this.#spillAll(this.#sweep(missing, { rounds: 2 }));
   }
 
-  /** Frees up to `count` slots. A round skips the recently used ones, and clears their flags. */
-  #sweep(count: number, { rounds }: { readonly rounds: number }): void {
+  /** Evicts or returns up to `count` slots. A round skips those used lately, and clears that. */
+  #sweep(count: number, { rounds }: { readonly rounds: number }): number[] {
     const victims = new Set<number>();
     let missing = count;
     for (let step = 0; step < rounds * (this.#memoryEnd - FIRST_SLOT) && missing > 0; step++) {
@@ -265,6 +276,10 @@ export class Slots implements FrameHolder {
         missing--;
       }
     }
+    return [...victims];
+  }
+
+  #spillAll(victims: readonly number[]): void {
     // Pages are mostly read back in ascending order.
     const rest = [...victims].sort((a, b) => this.pageIn(a) - this.pageIn(b));
     while (rest.length > 0)
@@ -284,6 +299,8 @@ export class Slots implements FrameHolder {
     if (this.#freeSpill.pop() === undefined) this.#spillEnd += slots.length;
     slots.forEach((from, at) => {
       this.#index.setPage(first + at, this.pageIn(from));
+      const content = gathered.subarray(at * PAGE_BYTES, (at + 1) * PAGE_BYTES);
+      this.#index.setSum(first + at, checksum(content));
       this.#owner.onSpilled({ from, to: first + at });
     });
   }

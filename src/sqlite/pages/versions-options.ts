@@ -9,6 +9,8 @@ export interface PageVersionsOptions {
   readonly committed: number;
   /** Temporary file for pages that do not fit in memory. An existing file is removed. */
   readonly spillPath: string;
+  /** The free space of the disk with the temporary file. Default: plenty. */
+  readonly freeBytes?: () => number;
   /** The memory that the databases share. Default: memory of its own. */
   readonly frames?: PageFrames;
   /** The most that this database takes of it. */

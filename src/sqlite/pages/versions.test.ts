@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, test } from 'node:test';
@@ -21,9 +21,15 @@ class Pages {
   readonly versions: PageVersions;
   #saved = 0;
 
-  constructor({ memoryPages = 64, spillPagesMax = 1000, frames = new PageFrames(Infinity) } = {}) {
+  constructor({
+    memoryPages = 64,
+    spillPagesMax = 1000,
+    frames = new PageFrames(Infinity),
+    freeBytes = Infinity,
+  } = {}) {
     this.versions = new PageVersions({
       frames,
+      freeBytes: () => freeBytes,
       base: this.file,
       committed: 0,
       spillPath: `${this.file.share.path}-spill`,
@@ -403,4 +409,17 @@ test('the frames of a burst are given back, once no other thread has them', () =
   small.commit(2, 3, [3]);
   reader.begin();
   assert.deepEqual([read(reader, 2), read(reader, 3), large.byteAt(900)], [2, 3, 1]);
+});
+
+test('pages exceed the shared limit rather than take the last space of the disk', () => {
+  const pages = new Pages({ frames: new PageFrames(8 * PAGE_BYTES), freeBytes: 1_000_000 });
+  pages.commit(1, 7, pagesUpTo(20));
+  assert.equal(pages.versions.usage.spilledBytes, 0);
+});
+
+test('a page that has changed in its temporary file is not returned', () => {
+  const pages = new Pages({ frames: new PageFrames(8 * PAGE_BYTES) });
+  pages.commit(1, 7, pagesUpTo(20));
+  writeFileSync(pages.versions.share.spillPath, new Uint8Array(20 * PAGE_BYTES));
+  assert.throws(() => pages.byteAt(2), { code: 'disk' });
 });

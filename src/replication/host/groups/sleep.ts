@@ -88,7 +88,7 @@ export class SleepAgreement {
 /** Whether the log contains commands after the given index. */
 export function hasCommands({ raft }: Replica, after: Index): boolean {
   const from = Math.max(after, raft.first - 1);
-  return raft.entries(from, raft.last).some(({ kind }) => kind === 'normal');
+  return raft.lastCommand(raft.last) > from;
 }
 
 /**

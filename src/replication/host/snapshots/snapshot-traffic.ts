@@ -200,7 +200,7 @@ export class SnapshotTraffic {
     const { applied, core } = this.#replica;
     const start = core.first - 1;
     if (applied <= start || applied > core.commit) return applied;
-    return core.entries(start, applied).findLast(({ kind }) => kind === 'normal')?.index ?? start;
+    return core.lastCommand(applied);
   }
 
   #onCopyAsked(from: NodeId, body: Uint8Array, answer: Answer): void {
