@@ -474,7 +474,8 @@ export const serveOptions: OptionTable<ServeOptions> = {
   trailingBytes: optional(size({ min: '0', max: '64GiB' }), {
     group: TUNING,
     about:
-      'amount of log kept after compaction, so that lagging nodes can catch up from it ' +
+      'amount of log kept after compaction, so that lagging nodes can catch up from it; ' +
+      'it also scales what is kept for absent nodes ' +
       '(default: 1/64 of --memory, at most 8MiB)',
   }),
   maxBody: optional(size({ min: '1KiB', max: '1GiB' }), {

@@ -15,6 +15,7 @@ import {
   type KeptEntry,
   type Point,
 } from './block.ts';
+import type { HistoryFile } from './history-file.ts';
 import type { HistoryStore } from './store.ts';
 
 /** How many pages are compared in one turn of the event loop. They fill at most one block. */
@@ -51,6 +52,8 @@ export class Recorder {
   #flushed: Point;
   #pending: KeptEntry[] = [];
   #bytes = 0;
+  /** Where the first entries after the last checkpoint went. */
+  #firstUnsaved: HistoryFile | 'unwritten' | 'nowhere' = 'unwritten';
 
   constructor(store: HistoryStore, group: GroupId, main: MainFile) {
     [this.#store, this.group, this.main] = [store, group, main];
@@ -60,9 +63,13 @@ export class Recorder {
     main.beforeChange = (change) => this.#save(change);
   }
 
-  /** How long the history is kept: Infinity if none is recorded, and 0 if that is not known. */
+  /** How long the history is kept: Infinity if none is recorded, and 0 if it needs a checkpoint. */
   get windowMs(): number {
     if (!this.#store.records(this.group)) return Infinity;
+    const first = this.#firstUnsaved;
+    // After a break, history begins again only with a checkpoint.
+    if (first !== 'unwritten' && !this.#store.filesOf(this.group).some((one) => one === first))
+      return 0;
     return this.#store.keepingOf(this.group)?.windowMs ?? 0;
   }
 
@@ -97,6 +104,9 @@ export class Recorder {
     this.#store.unflushed.remove(this);
     if (this.#store.records(this.group))
       this.#store.append(this.group, encodeEntries(from, this.last, entries));
+    if (this.#firstUnsaved !== 'unwritten') return;
+    const newest = this.#store.filesOf(this.group).findLast(({ segment }) => segment === null);
+    this.#firstUnsaved = newest ?? 'nowhere';
   }
 
   /** The log still has the waiting entries, so they are not written. */
@@ -107,6 +117,7 @@ export class Recorder {
   /** Makes durable what leads back from `change` to the present `main.db`. */
   *#save(change: Change): Task<void> {
     this.flush();
+    this.#firstUnsaved = 'unwritten';
     // A database that begins with a copy has no earlier state.
     const isFirst = this.last.index === 0;
     if (isFirst || change.mark.index === this.main.mark?.index) return;

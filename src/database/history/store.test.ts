@@ -8,9 +8,11 @@ import { finished } from '../../base/disk/task.ts';
 import { silentLogger } from '../../base/pure/logger.ts';
 import { ManualClock } from '../../base/pure/manual-clock.ts';
 import { PERSIST_DEFAULT } from '../../replication/replica/compaction.ts';
+import type { MainFile } from '../../sqlite/pages/main-file.ts';
 import { encodeEntries } from './block.ts';
 import { type LineSource, NO_LINE } from './free-line.ts';
 import { PageFile } from './page-file.ts';
+import { Recorder } from './recorder.ts';
 import { HistoryStore } from './store.ts';
 
 const MINUTE_MS = 60_000;
@@ -70,6 +72,35 @@ test('HistoryStore keeps the entries since a checkpoint that is older than a sho
   assert.deepEqual(indexes(1), [1]);
   clock.advance(3 * MINUTE_MS);
   assert.deepEqual(indexes(1), []);
+});
+
+test("HistoryStore keeps a volume's entries for a checkpoint that was put off", () => {
+  const { clock, store, append, indexes } = setUp(null);
+  const windowMs = 480 * MINUTE_MS;
+  store.keepingOf = (lineage) => ({
+    windowMs,
+    endedMs: null,
+    isEnding: false,
+    lineage,
+    volume: 'v',
+  });
+  append(1, 1);
+  clock.advance(15 * MINUTE_MS);
+  append(1, 2);
+  clock.advance(windowMs - 5 * MINUTE_MS);
+  assert.deepEqual(indexes(1), [1, 2]);
+  // No data outlives the window by more than a 24th of it and three minutes.
+  clock.advance(12 * MINUTE_MS);
+  assert.deepEqual(indexes(1), [2]);
+});
+
+test('a Recorder allows no delay of the checkpoint after a break in its history', () => {
+  const { store } = setUp(null);
+  const recorder = new Recorder(store, 1, { mark: null } as MainFile);
+  recorder.take({ index: 1, data: randomBytes(10) }, { ...recorder.last, index: 1 });
+  assert.equal(recorder.windowMs, 24 * MINUTE_MS);
+  store.giveUp(1, 'the disk has failed');
+  assert.equal(recorder.windowMs, 0);
 });
 
 test('HistoryStore gives up everything before the disk is full', () => {

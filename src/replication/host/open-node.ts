@@ -219,18 +219,8 @@ export function assembleHost(options: HostOptions, parts: HostParts): OpenedNode
   const late: Late = { host: null, disks: null, failure: null };
   const fatal = (error: Error): void => failLate(late, error);
   const space = watchSpace(options, { ...time, disk, late, undo });
-  const storage = openStorage({
-    ...time,
-    disk,
-    logger: options.logger,
-    journal: { logMemory: logMemoryLimits(), ...options.journal },
-    path: options.directory,
-    id: options.id,
-    defaultId: ownAddress(options) || LONELY_ID,
-    version: options.version,
-    onFatal: fatal,
-    onSpace: (low) => space.onJournal(low),
-  });
+  const onSpace = (low: boolean): void => space.onJournal(low);
+  const storage = storageFor(options, { ...time, disk, onFatal: fatal, onSpace });
   undo.defer(() => storage.journal.close());
   space.start();
   const { directory, journal } = storage;
@@ -278,7 +268,10 @@ export function assembleHost(options: HostOptions, parts: HostParts): OpenedNode
     ...kept,
     groupsStored: () =>
       [storage, directory, snapshots, handoff, missed.files].flatMap((at) => at?.groups ?? []),
-    checkFreeSpace: (bytes) => checkFreeSpace(disk, directory.snapshotsPath, bytes),
+    checkFreeSpace: (bytes) => {
+      missed.makeRoomFor(bytes);
+      checkFreeSpace(disk, directory.snapshotsPath, bytes);
+    },
     start: () => host.start(options.peerAdvertise ?? transport.address ?? ownAddress(options)),
     leaveCluster: () => leave(host, { directory, clock }),
     stop: async (onClosing) => {
@@ -303,6 +296,16 @@ interface Late {
 function failLate(late: Late, error: Error): void {
   if (late.host === null) late.failure ??= error;
   else late.host.fail(error);
+}
+
+function storageFor(
+  options: HostOptions,
+  ports: Pick<StorageOptions, 'clock' | 'random' | 'disk' | 'onFatal' | 'onSpace'>,
+): NodeStorage {
+  const { logger, directory: path, id, version } = options;
+  const journal = { logMemory: logMemoryLimits(), ...options.journal };
+  const defaultId = ownAddress(options) || LONELY_ID;
+  return openStorage({ ...ports, logger, journal, path, id, defaultId, version });
 }
 
 function handoffFor(

@@ -28,7 +28,10 @@ export function onAppendReply(state: State, leader: Leader, message: AppendReply
     const { start } = state.log;
     const common =
       hint.index < start.index ? hint.index : state.log.lastNotNewer(hint, start.index);
-    progress.becomeProbe(Math.min(index, common + 1));
+    // The terms of compacted entries are unknown, so a conflict among them leads to the oldest.
+    const isConflict = index < start.index && hint.index === index;
+    const next = (isConflict ? state.compacted.keptAfter(start.index) : common) + 1;
+    progress.becomeProbe(Math.min(index, next));
   }
   maybeCommit(state, leader);
   confirmReads(state, leader);

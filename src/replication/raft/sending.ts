@@ -80,7 +80,8 @@ function sendEntries(state: State, progress: Progress): void {
   const { settings, log } = state;
   const { inflight } = progress;
   if (progress.mayProbe) {
-    const isBare = progress.hasProbed && isLarge(state, progress.next - 1);
+    const after = progress.next - 1;
+    const isBare = log.term(after) === null || (progress.hasProbed && isLarge(state, after));
     sendAppend(state, progress, isBare ? 0 : settings.appendBytesMax);
     return;
   }
@@ -94,9 +95,8 @@ function sendEntries(state: State, progress: Progress): void {
   }
 }
 
-/** Whether the append whose first entry is `after + 1` may be too large to repeat. */
+/** Whether the append whose first entry is `after + 1` is too large to repeat. */
 function isLarge({ log, settings }: State, after: Index): boolean {
-  if (log.term(after) === null) return true;
   return log.bytes(after, log.throughWithin(after, settings.appendBytesMax)) > REPEATED_BYTES_MAX;
 }
 

@@ -1,4 +1,4 @@
-/** A node answers a witness that asks how far its copies reach. That wakes no group. */
+/** A node answers another that asks how far its copies reach. That wakes no group. */
 
 import { ByteReader, ByteWriter } from '../../../base/pure/bytes.ts';
 import type { GroupId } from '../../../base/pure/ids.ts';

@@ -34,11 +34,14 @@ export class HandoffStore {
   readonly total: { files: number; bytes: number } = { files: 0, bytes: 0 };
   readonly #disk: Disk;
   readonly #path: string;
+  /** A smaller file is written again with the entries that follow it. */
+  readonly #smallBytes: number;
   readonly #files = new Map<GroupId, HandoffFile[]>();
   readonly #gaps = new Map<GroupId, Index>();
 
   /** Opens the folder, and deletes what a crash has left unfinished. */
-  constructor(disk: Disk, path: string) {
+  constructor(disk: Disk, path: string, smallBytes: number = FILE_BYTES / 2) {
+    this.#smallBytes = smallBytes;
     this.#disk = disk;
     this.#path = path;
     this.#makeFolder();
@@ -157,7 +160,7 @@ export class HandoffStore {
   /** Begins a run with the group's last file if that is small, so that files stay few. */
   #withSmallFile(group: GroupId, run: EntryRun): EntryRun {
     const last = this.filesOf(group).at(-1);
-    if (last?.through !== run.previous.index || last.bytes >= FILE_BYTES / 2) return run;
+    if (last?.through !== run.previous.index || last.bytes >= this.#smallBytes) return run;
     const earlier = this.read(last);
     if (earlier === null) return run;
     return { previous: earlier.previous, entries: earlier.entries.concat(run.entries) };

@@ -11,6 +11,9 @@ import { HandoffStore } from '../handoff/store.ts';
 /** What a file takes on a disk beyond its content. */
 const FILE_OVERHEAD_BYTES = 4096;
 
+/** Only smaller files are joined, because that writes them again. */
+const SMALL_FILE_BYTES = 32_768;
+
 /** So many files stay in memory while they are being sent. */
 const CACHED_MAX = 4;
 
@@ -27,7 +30,7 @@ export class MissedFiles {
   readonly #deletions = { made: 0, durable: 0 };
 
   constructor(disk: Disk, path: string) {
-    this.#open = () => new HandoffStore(disk, path);
+    this.#open = () => new HandoffStore(disk, path, SMALL_FILE_BYTES);
     this.#store = disk.exists(path) ? this.#open() : null;
   }
 

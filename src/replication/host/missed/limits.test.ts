@@ -10,8 +10,8 @@ test('missedRoomOf() shrinks with the free space, and keeps a little at the line
     { trailing: 8, free: 50_000, keepFree: 0, kept: 24, room: 1000 },
     { trailing: 0, free: 50_000, keepFree: 0, kept: 0, room: 0 },
     { trailing: 8, free: 5400, keepFree: 5000, kept: 0, room: 100 },
-    { trailing: 8, free: 5000, keepFree: 5000, kept: 100, room: -75 },
-    { trailing: 8, free: 4000, keepFree: 5000, kept: 1, room: 7 },
+    { trailing: 8, free: 5000, keepFree: 5000, kept: 100, room: -36 },
+    { trailing: 8, free: 4000, keepFree: 5000, kept: 1, room: 63 },
     { trailing: 8, free: 190, keepFree: 0, kept: 2, room: -2 },
   ]) {
     const space = { freeBytes: free * MIB, keepFreeBytes: keepFree * MIB };

@@ -7,6 +7,9 @@ const BYTES_MAX = 1_073_741_824;
 /** The default of `--trailing-bytes` gives `BYTES_MAX`, and 0 keeps nothing. */
 const TRAILING_FACTOR = 128;
 
+/** On a tight disk, the files still hold the trailing logs of this many busy groups. */
+const LEAST_FACTOR = 8;
+
 /** The files take at most this part of the space that they and history compete for. */
 const SPARE_SHARE = 1 / 4;
 
@@ -33,7 +36,7 @@ export function missedRoomOf(limits: MissedLimits, space: MissedSpace, keptBytes
   const usableBytes = space.freeBytes + keptBytes;
   const spareBytes = usableBytes - Math.max(FREE_BYTES.history, space.keepFreeBytes);
   // History may hold the disk at its line for months, and a snapshot would need far more room.
-  const leastBytes = Math.min(limits.trailingBytes, usableBytes - FREE_BYTES.missed);
+  const leastBytes = Math.min(LEAST_FACTOR * limits.trailingBytes, usableBytes - FREE_BYTES.missed);
   const diskBytes = Math.max(leastBytes, SPARE_SHARE * spareBytes);
   return Math.min(nodeBytesMaxOf(limits), diskBytes) - keptBytes;
 }

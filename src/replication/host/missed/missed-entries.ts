@@ -65,7 +65,13 @@ const GRACE_MS = 50;
 const REVIEW_MS = 2000;
 
 /** So much is taken from a log at a time. */
-const RUN_BYTES = 4_194_304;
+const RUN_BYTES = 1_048_576;
+
+/** One review looks at so many of the groups with files. */
+const REVIEWED_MAX = 256;
+
+/** Entries hold deleted data, and an absence of this length is no longer short. */
+const KEPT_MS_MAX = 86_400_000;
 
 const LOG_MS = 60_000;
 
@@ -81,6 +87,9 @@ export class MissedEntries {
   readonly #closing = { cancelled: false };
   /** The groups whose files are being written, with the size that those are about to add. */
   readonly #writing = new Map<GroupId, number>();
+  /** When a review of this process first saw the oldest file of each group. */
+  readonly #oldest = new Map<GroupId, { readonly after: Index; readonly sinceMs: number }>();
+  #unreviewed: GroupId[] = [];
 
   /** @throws {QuorliteError} `disk` */
   constructor(parts: MissedEntriesParts) {
@@ -115,6 +124,18 @@ export class MissedEntries {
       this.#onFailure(error);
       return null;
     }
+  }
+
+  /** The least that `makeRoomFor` can free. Blobs do not count, since they may be in use too. */
+  get reclaimableBytes(): number {
+    const plain = this.files.groups.filter((group) => !this.#parts.entryBlobs?.().mayHave(group));
+    return plain.reduce((sum, group) => sum + this.files.bytesOf(group), 0);
+  }
+
+  /** Gives way to a write of `bytes`. @throws {QuorliteError} `disk` */
+  makeRoomFor(bytes: number): void {
+    const { freeBytes, keepFreeBytes } = this.#parts.space;
+    this.#makeRoom([], { freeBytes: freeBytes - bytes, keepFreeBytes });
   }
 
   /** Deletes all that is kept of a removed group. */
@@ -195,11 +216,24 @@ export class MissedEntries {
     const rangesOf = (ids: readonly GroupId[]): OfferedRange[] =>
       [...new Set(ids)].flatMap((id) => groups.all.get(id) ?? []).map((one) => this.#rangeOf(one));
     this.#positions.forgetRemoved();
-    yield* this.#positions.refresh(rangesOf([...groups.awakeIds, ...this.files.groups]), REVIEW_MS);
-    for (const range of rangesOf(this.#groupsAtRest)) {
+    if (this.#unreviewed.length === 0) this.#unreviewed = this.files.groups;
+    const reviewed = this.#unreviewed.splice(0, REVIEWED_MAX);
+    yield* this.#positions.refresh(rangesOf([...groups.awakeIds, ...reviewed]), REVIEW_MS);
+    for (const range of rangesOf(reviewed.filter((group) => !this.#writing.has(group)))) {
       const through = this.#positions.neededAfter(range);
       this.files.release({ group: range.hosted.plan.group, through });
+      this.#expire(range.hosted.plan.group);
     }
+  }
+
+  #expire(group: GroupId): void {
+    const now = this.#parts.clock.now();
+    const [file] = this.files.filesOf(group);
+    const known = this.#oldest.get(group);
+    if (file === undefined) this.#oldest.delete(group);
+    else if (known?.after !== file.after)
+      this.#oldest.set(group, { after: file.after, sinceMs: now });
+    else if (now - known.sinceMs > KEPT_MS_MAX) this.#giveUp(group, 'it has been away for a day');
   }
 
   #rangeOf(hosted: HostedGroup): OfferedRange {
@@ -209,9 +243,9 @@ export class MissedEntries {
   }
 
   /** Gives up the largest groups, so that the fewest need a snapshot, and returns them. */
-  #makeRoom(aboutToWrite: readonly GroupId[]): GroupId[] {
+  #makeRoom(aboutToWrite: readonly GroupId[], space: MissedSpace = this.#parts.space): GroupId[] {
     const comingBytes = this.#writing.values().reduce((sum, bytes) => sum + bytes, 0);
-    let excessBytes = comingBytes - missedRoomOf(this.#parts, this.#parts.space, this.files.bytes);
+    let excessBytes = comingBytes - missedRoomOf(this.#parts, space, this.files.bytes);
     if (excessBytes <= 0) return [];
     const sized = [...this.#groupsAtRest, ...aboutToWrite].map((group) => {
       return { group, bytes: this.files.bytesOf(group) + (this.#writing.get(group) ?? 0) };
@@ -237,6 +271,7 @@ export class MissedEntries {
   }
 
   #dropAll(group: GroupId): void {
+    this.#oldest.delete(group);
     this.files.release({ group, through: Infinity });
   }
 

@@ -24,12 +24,14 @@ const ANSWER_MS = 3000;
 export function spaceOf(parts: Parts): NodeSpace {
   const { node } = parts;
   const cut = growthsOf(node).reduce((sum, { bytes }) => sum + Math.max(0, -bytes), 0);
-  return { freeBytes: freeBytesOf(parts), reclaimableBytes: node.history.reclaimableBytes + cut };
+  const kept = node.history.reclaimableBytes + node.opened.missed.reclaimableBytes;
+  return { freeBytes: freeBytesOf(parts), reclaimableBytes: kept + cut };
 }
 
 /** Begins to free disk space for a write of `bytes`. @throws {QuorliteError} `disk` */
 export function makeRoom({ node }: Parts, bytes: number): void {
   if (node.opened.disks.hangs) return;
+  node.opened.missed.makeRoomFor(bytes);
   node.history.makeRoomFor(bytes);
   for (const { group } of growthsOf(node).filter((one) => one.bytes < 0))
     node.host.groups.replica(group)?.compact(node.blobs.trailingBytes, () => {});
