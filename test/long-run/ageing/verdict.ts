@@ -44,9 +44,8 @@ export function judgeAgeing({ samples, events }: AgeingRecord): AgeingVerdict {
   const failures = [
     ...failedEvents(events, 'loss'),
     ...failedEvents(events, 'error'),
-    ...(hasEnded
-      ? [...gapsOf(quarters, quarterS), ...trends.flatMap(growthOf)]
-      : ['it has not ended']),
+    ...(hasEnded ? gapsOf(quarters, quarterS) : ['it has not ended']),
+    ...trends.filter(({ values }) => hasEnded || values[3] !== null).flatMap(growthOf),
   ];
   const checks = events.filter(({ kind }) => kind === 'verified').length;
   const summary = [
