@@ -45,6 +45,8 @@ export class AgeingMachine {
   /** How often the machine was switched off. */
   outages = 0;
   readonly #options: AgeingMachineOptions;
+  /** Asks the node, also while the writer waits for a volume. */
+  readonly #monitor: WriterProcess;
   readonly #data: string;
   readonly #network: string;
   /** The processes of the run itself. */
@@ -56,6 +58,7 @@ export class AgeingMachine {
     const { enter, directory } = options.place;
     this.id = options.id;
     this.writer = new WriterProcess(enter);
+    this.#monitor = new WriterProcess(enter);
     this.#options = options;
     this.#data = join(directory, 'node');
     const words = [...enter, 'readlink', '/proc/self/ns/net'];
@@ -71,7 +74,7 @@ export class AgeingMachine {
     this.#boot = { script, node: this.#serve(script) };
     try {
       await eventually(`the node ${this.id}`, async () => {
-        const [ready] = await Promise.allSettled([this.writer.call('get', `${NODE_URL}/readyz`)]);
+        const [ready] = await Promise.allSettled([this.#get('/readyz')]);
         return ready.status === 'fulfilled';
       });
     } finally {
@@ -153,8 +156,12 @@ export class AgeingMachine {
       'machine.mountPoints': this.#mountPoints().length,
     };
     // The machine can go down meanwhile. The verdict fails if too many samples are missing.
-    const [metrics] = await Promise.allSettled([this.writer.call('get', `${NODE_URL}/metrics`)]);
+    const [metrics] = await Promise.allSettled([this.#get('/metrics')]);
     return metrics.status === 'fulfilled' ? { ...outside, ...readMetrics(metrics.value) } : null;
+  }
+
+  #get(route: string): Promise<string> {
+    return this.#monitor.call('get', NODE_URL + route);
   }
 
   #serve(script: string): ChildProcess {

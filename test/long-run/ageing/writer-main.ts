@@ -5,7 +5,8 @@ import type { WriterReply, WriterRequest } from './writer-process.ts';
 
 const calls = new WriterCalls();
 process.on('message', (request: WriterRequest) => {
-  void answer(request).then((reply) => process.send?.(reply));
+  // Messages arrive in batches. Each gets its own turn, so that its reply waits for no later call.
+  setImmediate(() => void answer(request).then((reply) => process.send?.(reply)));
 });
 
 async function answer({ id, name, args }: WriterRequest): Promise<WriterReply> {

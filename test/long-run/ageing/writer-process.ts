@@ -23,6 +23,8 @@ export class WriterProcess {
   readonly #enter: readonly string[];
   readonly #waiting = new Map<number, (reply: WriterReply) => void>();
   #child: ChildProcess | null = null;
+  /** Each answer restarts these, so that the wait behind other calls does not count. */
+  readonly #timers = new Set<NodeJS.Timeout>();
   #lastId = 0;
 
   /** `enter` are the words that run a command in the machine's network. */
@@ -39,9 +41,12 @@ export class WriterProcess {
     const child = this.#child;
     const id = ++this.#lastId;
     const timer = setTimeout(() => this.#end(child, 'hangs'), CALL_MS_MAX);
+    this.#timers.add(timer);
     child.send({ id, name, args } satisfies WriterRequest);
     const reply = await new Promise<WriterReply>((resolve) => void this.#waiting.set(id, resolve));
     clearTimeout(timer);
+    this.#timers.delete(timer);
+    for (const other of this.#timers) other.refresh();
     this.#waiting.delete(id);
     if ('error' in reply) throw new Error(`${name}: ${reply.error}`);
     return reply.value as Awaited<ReturnType<WriterCalls[Name]>>;
