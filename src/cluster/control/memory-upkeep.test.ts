@@ -71,7 +71,7 @@ test('a cut that frees nothing is not repeated at once', () => {
 });
 
 test('short logs that fill the memory cause no cuts of a busy one', () => {
-  assert.deepEqual(cutsOf([{ log: 2 }, ...Array<Sizes>(40).fill({ log: 0.8 })]), []);
+  assert.deepEqual(cutsOf([{ log: 2 }, ...Array.from({ length: 40 }, () => ({ log: 0.8 }))]), []);
 });
 
 test('logs stay whole while a member is away', () => {

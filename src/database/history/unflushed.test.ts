@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { memoryShare } from '../../base/system/memory.ts';
-import type { Recorder } from './recorder.ts';
 import { UnflushedEntries } from './unflushed.ts';
 
 test('UnflushedEntries flushes the recorders that have waited longest, until the rest fits', () => {
@@ -13,7 +12,7 @@ test('UnflushedEntries flushes the recorders that have waited longest, until the
       flushed.push(group);
       unflushed.remove(recorder);
     };
-    const recorder = { flush } as Recorder;
+    const recorder = { flush };
     unflushed.add(recorder, Math.floor(memoryShare('history') / 3));
   }
   assert.deepEqual(flushed, [0, 1]);

@@ -1,5 +1,9 @@
 import { memoryShare } from '../../base/system/memory.ts';
-import type { Recorder } from './recorder.ts';
+
+/** Its `flush` calls `remove`. */
+interface Recorder {
+  flush(): void;
+}
 
 /** Limits the entries that all recorders of a node collect for their next blocks. */
 export class UnflushedEntries {

@@ -69,7 +69,7 @@ test('a start does not read a long log into memory', () => {
   assert.deepEqual(spoolFiles(disk), []);
 });
 
-test('a log that is dropped before it opens frees its files, and still has its end and members', () => {
+test('a log dropped before it opens frees its files, but keeps its end and members', () => {
   const { clock, disk, journal } = open();
   const entries = largeEntries(8).map((one): Entry =>
     one.index === 8 ? { ...one, kind: 'config' } : one,

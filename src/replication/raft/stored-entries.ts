@@ -49,7 +49,9 @@ export class PackedEntries implements StoredEntries {
   }
 
   filter(holds: (entry: Entry) => boolean): Entry[] {
-    return this[Symbol.iterator]().filter(holds).toArray();
+    const found: Entry[] = [];
+    for (const entry of this) if (holds(entry)) found.push(entry);
+    return found;
   }
 
   *[Symbol.iterator](): Generator<Entry> {

@@ -14,6 +14,8 @@ import { BodyWriter } from './body.ts';
 
 /** Frames that no database owns: a page of zeros, and space for comparing two versions. */
 export const FRAME = { zeros: 0, old: 1, new: 2 } as const;
+
+/** The first frame that `take` returns. */
 export const FIRST_FRAME = 3;
 
 /** This part of the limit is freed at a time, and at most that many frames. */
