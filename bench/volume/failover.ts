@@ -100,7 +100,7 @@ async function failOver(
   }
   const figures = {
     first: Math.min(...seconds),
-    median: median(seconds),
+    median: must(median(seconds), () => 'No volume was measured'),
     last: Math.max(...seconds),
     CPU: cpuOfNamespace() - before.all,
     'of which the two nodes': cpuOfSurvivors() - before.nodes,

@@ -4,6 +4,7 @@ import type { ChildProcess } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 
 import { memoryShare } from './memory.ts';
+import { SYSTEM_CLOCK } from './system.ts';
 
 /** A WAL has 4 MiB at SQLite's automatic checkpoint, and few applications have more than three. */
 const SCRATCH_BYTES_MAX = 16_777_216;
@@ -31,7 +32,7 @@ export function countMount(child: ChildProcess, scratchBytes: number): void {
   const { pid } = child;
   if (pid === undefined) return;
   mounts.set(pid, scratchBytes);
-  const now = performance.now();
+  const now = SYSTEM_CLOCK.now();
   if (now - latestMountAt >= SERIES.pauseMs) seriesBeganAt = now;
   latestMountAt = now;
   child.once('exit', () => mounts.delete(pid));
@@ -39,7 +40,7 @@ export function countMount(child: ChildProcess, scratchBytes: number): void {
 
 /** Whether processes are starting, as in a failover. */
 export function areMountsStarting(): boolean {
-  const now = performance.now();
+  const now = SYSTEM_CLOCK.now();
   return now - latestMountAt < SERIES.pauseMs && now - seriesBeganAt < SERIES.msMax;
 }
 
