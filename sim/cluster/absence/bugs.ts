@@ -5,7 +5,6 @@ import type { Bug } from '../bug.ts';
 const ENTRIES = 'replication/host/missed/missed-entries.ts';
 const FILES = 'replication/host/missed/files.ts';
 const LIMITS = 'replication/host/missed/limits.ts';
-const POSITIONS = 'replication/host/missed/member-positions.ts';
 
 /** The bugs by name. */
 export const ABSENCE_BUGS: Readonly<Record<string, Bug>> = {
@@ -23,9 +22,9 @@ export const ABSENCE_BUGS: Readonly<Record<string, Bug>> = {
     story: 'absence/files',
     edits: [['volume/store/blobs/collection.ts', 'this.#inLogs.addAll(ids);', '']],
   },
-  'absence: a chain keeps nothing for a member that it has dropped': {
+  'absence: a chain believes a member that has lost its commit index': {
     story: 'absence/chain',
-    edits: [[POSITIONS, 'isComplete ? own.members : config.members', 'own.members']],
+    edits: [['replication/chain/link.ts', 'this.#tryOldestKept(state);', '']],
   },
   'absence: the files outlast the need': {
     story: 'absence/removal',

@@ -19,7 +19,7 @@ import type { SleepTimes } from './groups/usage.ts';
 import type { Handoff } from './handoff/handoff.ts';
 import type { JoinPlan } from './membership/join-plan.ts';
 import type { Participation } from './membership/participation.ts';
-import type { MissedEntries } from './missed/missed-entries.ts';
+import type { MissedPort } from './missed/port.ts';
 
 /**
  * The replication group that manages cluster membership. Its database, called the catalog, holds
@@ -96,7 +96,7 @@ export interface NodePorts {
   /** Only a witness has it. */
   readonly handoff?: Handoff | undefined;
   /** Without it, a member that is behind a log gets a snapshot. */
-  readonly missed?: MissedEntries;
+  readonly missed?: MissedPort;
   /** Absent in the tests of the core, which clone no directory. */
   readonly directory?: DirectoryPort | undefined;
   /** Remembers, durably, which cluster this data directory belongs to. */

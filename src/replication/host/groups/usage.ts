@@ -15,8 +15,8 @@ const AWAITS_COMMIT_FACTOR = 90;
 
 /**
  * The pauses between commits that keep a group awake, in units of `sleepAfterMs`. Shorter ones
- * belong to one visit. After longer ones, each commit has had its own checkpoint anyway. The first in
- * a row may be chance, and counts only if it is short.
+ * belong to one visit. After longer ones, each commit has had its own checkpoint anyway. The first
+ * in a row may be chance, and counts only if it is short.
  */
 const PAUSE = { min: 0.5, firstMax: 2, max: 12 };
 

@@ -13,7 +13,7 @@ import { CLUSTER_GROUP, type NodePorts } from '../node-ports.ts';
 export interface MemberPositionsParts extends Pick<NodePorts, 'calls'> {
   readonly transport: Pick<Transport, 'connected'>;
   /** It is first called after the node's start. */
-  readonly host: () => Pick<NodeHost, 'groups' | 'chains' | 'self' | 'config'>;
+  readonly host: () => Pick<NodeHost, 'groups' | 'self' | 'config'>;
 }
 
 /** The entries (after, through] of a group, all of which this node has in its files or its log. */
@@ -98,14 +98,10 @@ export class MemberPositions {
       .filter((id) => members.some((member) => member.id === id));
   }
 
-  /** A chain drops an absent member. So while it is too short, any node may be about to return. */
+  /** All nodes count while the members are unknown, as in a chain that lacks its layout. */
   #membersOf(hosted: HostedGroup): readonly Member[] {
-    const { chains, config } = this.#parts.host();
-    const { group } = hosted.plan;
-    if (!chains.has(group)) return (configOf(hosted) ?? config).members;
-    const own = hosted.open?.group.replica.core.config ?? EMPTY_CONFIG;
-    const isComplete = chains.missing(group, config.members, own.voters) === 0;
-    return isComplete ? own.members : config.members;
+    const { members } = hosted.open?.group.replica.core.config ?? configOf(hosted) ?? EMPTY_CONFIG;
+    return members.length > 0 ? members : this.#parts.host().config.members;
   }
 
   #isConnected(id: NodeId): boolean {

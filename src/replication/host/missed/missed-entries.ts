@@ -35,6 +35,7 @@ import {
   type MemberPositionsParts,
   type OfferedRange,
 } from './member-positions.ts';
+import type { LeavingEntries, MissedPort } from './port.ts';
 
 /** The dependencies of `MissedEntries`. */
 export interface MissedEntriesParts
@@ -45,14 +46,6 @@ export interface MissedEntriesParts
   readonly directory: string;
   readonly space: MissedSpace;
   readonly isDiskHanging: () => boolean;
-}
-
-/** The entries that are about to leave a log. */
-export interface LeavingEntries {
-  readonly replica: Replica;
-  readonly through: Index;
-  /** The size of a snapshot. */
-  readonly stateBytes: number;
 }
 
 /** The log grows while a compaction waits for the members, so a late answer counts as none. */
@@ -76,7 +69,7 @@ const KEPT_MS_MAX = 86_400_000;
 const LOG_MS = 60_000;
 
 /** The entries that other members have missed, of all groups but the cluster's. */
-export class MissedEntries {
+export class MissedEntries implements MissedPort {
   readonly files: MissedFiles;
   /** False if this node never sends entries of its own, or its limit is 0. */
   readonly isEnabled: boolean;
