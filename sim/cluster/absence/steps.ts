@@ -32,6 +32,9 @@ export const chooseNonVoter: AbsenceStep = (scene) => {
 /** The standby ends in any way. */
 export const leave: AbsenceStep = (scene) => end(scene, absentOf(scene));
 
+/** The standby may also lose its note of which entries are committed. */
+export const losePower: AbsenceStep = (scene) => absentOf(scene).crash('power');
+
 /** Returns a step that adds rows to a database. */
 export function write(name: string, rows: number): AbsenceStep {
   return async ({ tables }) => {
