@@ -11,7 +11,7 @@ import {
 } from '../base/pure/disk-amount.ts';
 import { QuorliteError } from '../base/pure/errors.ts';
 
-/** By default, kubelet evicts pods below 15 %. The rest is for what is written during a deletion. */
+/** By default, kubelet evicts pods below 15 %. The rest is for writes during a deletion. */
 const ABOVE_KUBELET: DiskAmount = { kind: 'percent', percent: 17 };
 
 /** The type of that file system in statfs(2). */

@@ -30,7 +30,7 @@ export const CLAIMS_BUGS: Readonly<Record<string, Bug>> = {
   },
   'claims: clones hold up other claims': {
     story: 'claims/clones',
-    edits: [[CONTROLLER, 'isClone(one.step) === isClone(step)', 'true']],
+    edits: [[CONTROLLER, 'queueOf(one.step) === queueOf(step)', 'true']],
   },
   'claims: a clone outlasts its claim': {
     story: 'claims/clones',

@@ -10,6 +10,11 @@ const UNDOS = 'cluster/history/undos.ts';
 
 /** The bugs, by name. */
 export const KEEP_FREE_BUGS: Readonly<Record<string, Bug>> = {
+  'keep-free: an undrop pushes out its undo': bugOf('undrop', [
+    'volume/past/restore-attempt.ts',
+    '{ isRestore: true }',
+    '',
+  ]),
   'keep-free: history ignores the line': bugOf('order', [
     BUDGET,
     'urgentBytes, forLine)',

@@ -60,7 +60,7 @@ export class LineScene extends RescueScene {
   /** Returns the subjects of one kind in a node's list of problems. */
   subjectsOf(machine: Machine, kind: string): string {
     const all = problemsOf(this.partsOf(machine).logger).current();
-    const subjects = all.filter((one) => one.kind === kind).map(({ subject }) => String(subject));
+    const subjects = all.filter((one) => one.kind === kind).map(({ subject }) => subject);
     return subjects.sort().join();
   }
 }

@@ -1,5 +1,7 @@
 /** The promises of `--keep-free`, of the drop of a fork, and of `volume erase`. */
 
+import { QuorliteError } from '../../../src/base/pure/errors.ts';
+import { CopyRoom } from '../../../src/cluster/control/copy-room.ts';
 import { VolumeSnapshots } from '../../../src/volume/service/snapshots.ts';
 import { unlink, upload } from '../blobs/programs.ts';
 import { intercept } from '../intercept.ts';
@@ -10,7 +12,7 @@ import { addRow, KUBELET_MS, LINE_BYTES, type LineScene } from './scene.ts';
 /** Less than any one undo has. */
 const STEP_BYTES = 60_000;
 
-/** One disk of three fills step by step. History goes, then a fork's undo, and then a larger one. */
+/** One disk of three fills step by step. History goes, then a fork's undo, then a larger one. */
 export async function giveWayInOrder(scene: LineScene): Promise<void> {
   const { cluster, draw, world } = scene;
   const tight = draw.pick(cluster.members);
@@ -26,7 +28,7 @@ export async function giveWayInOrder(scene: LineScene): Promise<void> {
   scene.leaveAboveLine(tight, STEP_BYTES);
   await scene.expectPast(tight, at);
   const seen = new Set<string>();
-  while (!scene.subjectsOf(tight, 'undo-deleted').includes('real')) {
+  for (let step = 0; step < 30 && !seen.has('fork,real'); step++) {
     await scene.squeeze(tight, 1000);
     seen.add(scene.subjectsOf(tight, 'undo-deleted'));
   }
@@ -53,6 +55,34 @@ export async function workBelowLine(scene: LineScene): Promise<void> {
   scene.expect(warnings.length === 0, `a node has room, but: ${warnings.join()}`);
   await world.sleep(SETTLE_MS);
   await scene.undrop({ volume: 'fork', id: Number(id), life: scene.lifeOf('fork') });
+}
+
+/** The copies of an undrop take all disks below the line, and then the attempt fails. */
+export async function failUndrop(scene: LineScene): Promise<void> {
+  const { cluster, world } = scene;
+  await scene.create(SHOP);
+  await scene.run((recording) =>
+    recording.withSqlite((open) => {
+      const connection = open('a.db');
+      connection.exec('CREATE TABLE bulk AS SELECT zeroblob(1500000)');
+      connection.close();
+    }),
+  );
+  const dropped = await scene.drop(SHOP);
+  await world.sleep(SETTLE_MS);
+  for (const one of cluster.members) scene.leaveAboveLine(one, STEP_BYTES);
+  let attempts = 0;
+  using _failing = intercept(
+    CopyRoom.prototype,
+    'confirm',
+    (confirm) =>
+      async function (this: CopyRoom) {
+        if (attempts++ > 0) return await confirm.call(this);
+        await world.sleep(KUBELET_MS);
+        throw new QuorliteError('moved', 'the leader has changed');
+      },
+  );
+  await scene.undrop(dropped);
 }
 
 /** Only a fork with nothing of its own goes without an undo. */

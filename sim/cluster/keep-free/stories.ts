@@ -5,12 +5,13 @@ import { Faults } from '../faults.ts';
 import { type Story, variant } from '../story.ts';
 import { setUp } from '../work.ts';
 import { LINE_BYTES, LineScene } from './scene.ts';
-import { dropForks, eraseWhileAway, giveWayInOrder, workBelowLine } from './scripts.ts';
+import { dropForks, eraseWhileAway, failUndrop, giveWayInOrder, workBelowLine } from './scripts.ts';
 
 /** Each follows a script. */
 export const KEEP_FREE_STORIES: readonly Story[] = [
   storyOf('keep-free/order', giveWayInOrder),
   storyOf('keep-free/below', workBelowLine),
+  storyOf('keep-free/undrop', failUndrop),
   storyOf('keep-free/forks', dropForks),
   storyOf('keep-free/erase', eraseWhileAway),
 ];

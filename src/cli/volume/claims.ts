@@ -2,7 +2,12 @@
 
 import type { HttpPort } from '../../sdk/remote/http-port.ts';
 import { type DatabaseSettings, metadataVolumeOf } from '../../sqlite/request/database-settings.ts';
-import { type ClaimCandidate, isClaimName, volumeNamed } from '../../volume/core/claim-name.ts';
+import {
+  type ClaimCandidate,
+  claimName,
+  isClaimName,
+  volumeNamed,
+} from '../../volume/core/claim-name.ts';
 import type { UndropRequest } from '../../volume/service/manage/management.ts';
 import type { VolumesStatus } from '../../volume/service/reports.ts';
 import { askAny } from '../cluster/members.ts';
@@ -37,4 +42,14 @@ export async function resolveDropped(
   const { dropped } = (await askAny(port, '/volumes', REPORT_MS)) as VolumesStatus;
   const candidates = dropped.filter((one) => id === null || one.id === id);
   return volumeNamed(volume, candidates, id === null ? 'dropped volume' : 'selected volume');
+}
+
+/** Like `resolveDropped`, but without an id it takes all volumes that a claim's name has had. */
+export async function resolveAllDropped(port: HttpPort, request: UndropRequest): Promise<string[]> {
+  const { volume, id } = request;
+  if (id !== null || !isClaimName(volume)) return [await resolveDropped(port, request)];
+  const { dropped } = (await askAny(port, '/volumes', REPORT_MS)) as VolumesStatus;
+  const matches = dropped.filter(({ claim }) => claim && claimName(claim) === volume);
+  if (matches.length === 0) return [volumeNamed(volume, dropped, 'dropped volume')];
+  return [...new Set(matches.map((one) => one.volume))];
 }

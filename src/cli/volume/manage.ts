@@ -21,7 +21,7 @@ import { connectToAll } from '../connect.ts';
 import { interruptible } from '../interruptible.ts';
 import { givenSettings } from '../options/volume-settings.ts';
 import { visible } from '../shell/cell.ts';
-import { resolveDropped, resolveVolume } from './claims.ts';
+import { resolveAllDropped, resolveDropped, resolveVolume } from './claims.ts';
 import { volumeCommandLine } from './command-line.ts';
 import { openFolder } from './folder-source.ts';
 import type {
@@ -113,13 +113,16 @@ export async function runUndrop(options: VolumeUndropOptions, name: string): Pro
 /** Erases dropped volumes. It asks for confirmation unless `--yes` is given. */
 export async function runErase(options: VolumeEraseOptions, name: string): Promise<number> {
   const { id, yes } = options;
-  if (!yes && !(await confirm(`Erase ${name}, so that it cannot be brought back?`)))
-    throw unconfirmed(`erase ${name}`);
   await using port = await connectToAll(options);
-  const volume = await resolveDropped(port, { volume: name, id });
-  const { ids } = (await send(port, 'erase', JSON.stringify({ volume, id }))) as EraseOutcome;
-  const what = ids.length === 1 ? 'the dropped volume' : `${ids.length} dropped volumes named`;
-  return say(`Erased ${what} ${volume}. A node that is down deletes its copy when it returns.`);
+  const volumes = await resolveAllDropped(port, { volume: name, id });
+  if (!yes && !(await confirm(`Erase ${volumes.join(', ')} for good?`)))
+    throw unconfirmed(`erase ${name}`);
+  for (const volume of volumes) {
+    const { ids } = (await send(port, 'erase', JSON.stringify({ volume, id }))) as EraseOutcome;
+    const what = ids.length === 1 ? 'the dropped volume' : `${ids.length} dropped volumes named`;
+    say(`Erased ${what} ${volume}.`);
+  }
+  return say('A node that is down deletes its copy when it returns. Excluded files stay.');
 }
 
 function sayCopied({ omitted }: VolumeOutcome, line: string): number {

@@ -124,13 +124,13 @@ export class CopyRoom implements Disposable {
 
   /** Takes the size of the whole copy, which may grow. @throws {QuorliteError} `disk-full` */
   async require(size: CopySize): Promise<void> {
-    const { volumeFloorBytes, past } = this.#purpose;
+    const { volumeFloorBytes, past, isRestore } = this.#purpose;
     const isSmall = this.#claim === null && size.bytes + size.extraBytes <= this.bytes;
     const isCovered = this.#claim !== null && size.bytes <= this.bytes;
     this.signal.throwIfAborted();
     if (isSmall || isCovered) return;
     const token = this.#claim?.token ?? hexadecimal(this.#parts.random, 16);
-    this.#claim = { kind: 'claim', token, need: { ...size, volumeFloorBytes, past } };
+    this.#claim = { kind: 'claim', token, need: { ...size, volumeFloorBytes, past, isRestore } };
     await this.#claimOnAll();
     if (this.#phase === 'unbegun') for (const id of this.#nodes) this.#scope.spawn(this.#renew(id));
     this.#phase = 'copying';

@@ -3,6 +3,7 @@
  * before that. So a node that is short of space writes checkpoints early, while they still fit.
  */
 
+import { FREE_BYTES } from '../../base/disk/free-space.ts';
 import type { DatabaseMachine } from '../../database/machine/machine.ts';
 import type { Parts } from './parts.ts';
 
@@ -11,6 +12,9 @@ const RETRY_MS = 3000;
 
 /** A database gets a checkpoint for this much of changed pages or of log. */
 const DUE_BYTES = 4_194_304;
+
+/** A journal below this part of `--keep-free` is not worth further checkpoints. */
+const JOURNAL_SHARE = 1 / 32;
 
 /** What a checkpoint needs beside its pages. */
 const OVERHEAD_BYTES = 65_536;
@@ -25,6 +29,8 @@ export function checkpointEarly({ node, scope, clock }: Parts): void {
   scope.every(LOOK_MS, () => {
     if (!space.isBelowLine || disks.hangs) return;
     storage.journal.shrink();
+    const isPressing = space.freeBytes < FREE_BYTES.history || node.history.line.threatensUndos;
+    if (!isPressing && storage.journal.status().bytes < space.keepFreeBytes * JOURNAL_SHARE) return;
     // The journal can delete a file only when no log needs any of its entries.
     const isUrgent = storage.journal.status().spaceLow || space.freeBytes < 2 * DUE_BYTES;
     const trailingBytes =

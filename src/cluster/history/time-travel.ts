@@ -253,7 +253,7 @@ export class TimeTravel {
         ? 0
         : Math.max(revived.jumps.at(-1)?.[1] ?? revived.begins, point.index);
     const past = { group: record.id, clockMs: point.clockMs, isUndo: question.at === null };
-    using room = operations.rooms.open(question.kind === 'fork' ? { past } : {});
+    using room = operations.rooms.open(question.kind === 'fork' ? { past } : { isRestore: true });
     const publication = {
       name: to,
       pages,

@@ -25,6 +25,8 @@ export interface CopyLimits {
   /** For a new volume: the free space that must be left once history has given way. */
   readonly volumeFloorBytes?: number | undefined;
   readonly past?: ForkedPast | undefined;
+  /** Whether the copy is that of a restore or of an undone drop. */
+  readonly isRestore?: boolean | undefined;
 }
 
 /** A disk, as a copy sees it. */
@@ -46,6 +48,7 @@ export interface CopyLack {
 }
 
 interface Claim {
+  isOfPast: boolean;
   pastFloorBytes: number;
   /** It counts as free even after a refusal, because the other nodes may outvote this one. */
   askedBytes: number;
@@ -68,11 +71,17 @@ export class CopyClaims {
     return this.#current().reduce((sum, { askedBytes }) => sum + askedBytes, 0);
   }
 
+  /** The part of `bytes` that is copied from the history. */
+  get pastBytes(): number {
+    return this.#current().reduce((sum, one) => sum + (one.isOfPast ? one.askedBytes : 0), 0);
+  }
+
   /** Makes, enlarges or renews a claim. Returns null if the copy has room. */
-  claim(token: string, size: CopySize, space: CopySpace): CopyLack | null {
+  claim(token: string, size: CopySize & CopyLimits, space: CopySpace): CopyLack | null {
     const unclaimed = Math.min(space.freeBytes, ...this.#current().map((one) => one.leftBytes));
     const claim = this.#claims.get(token) ?? claimIn(space);
     claim.askedBytes = size.bytes + size.extraBytes;
+    claim.isOfPast = size.isRestore === true || size.past !== undefined;
     claim.expiresAt = this.#clock.now() + CLAIM_MS;
     this.#claims.set(token, claim);
     // The order in which history goes may have changed, since deleted files are counted late.
@@ -115,7 +124,14 @@ export class CopyClaims {
 
 function claimIn(space: CopySpace): Claim {
   const pastFloorBytes = space.pastFloorBytes();
-  return { pastFloorBytes, askedBytes: 0, grantedBytes: 0, leftBytes: Infinity, expiresAt: 0 };
+  return {
+    isOfPast: false,
+    pastFloorBytes,
+    askedBytes: 0,
+    grantedBytes: 0,
+    leftBytes: Infinity,
+    expiresAt: 0,
+  };
 }
 
 /** If others fill a disk that had ample room, the claim must end before volumes refuse writes. */

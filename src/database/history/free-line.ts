@@ -35,7 +35,7 @@ const PATIENCE_MS = 3000;
 /** A shortage is small up to this part of the line. */
 const SMALL_SHARE = 1 / 16;
 
-/** The archive is fed from the history, of which this part of the line stays, within these limits. */
+/** The archive is fed from the history, of which this part of the line stays, within limits. */
 const SPOOL_SHARE = 1 / 64;
 const SPOOL_BYTES_MIN = 16_777_216;
 const SPOOL_BYTES_MAX = 1_073_741_824;
@@ -48,6 +48,7 @@ export class FreeLine {
   #appliesAt: number;
   /** Since when only undos could end the shortage, or null. */
   #undosDueSince: number | null = null;
+  #freeing = { bytes: 0, until: 0 };
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -72,6 +73,17 @@ export class FreeLine {
   /** Whether undos go next. What logs keep for lagging nodes should go first. */
   get threatensUndos(): boolean {
     return this.#clock.now() < (this.#undosDueSince ?? -Infinity) + PATIENCE_MS;
+  }
+
+  /** The size of the files that the disk may still be freeing in the background. */
+  get freeingBytes(): number {
+    return this.#clock.now() < this.#freeing.until ? this.#freeing.bytes : 0;
+  }
+
+  onLargeFileDeleted(bytes: number): void {
+    if (this.freeingBytes === 0)
+      this.#freeing = { bytes: 0, until: this.#clock.now() + PATIENCE_MS };
+    this.#freeing.bytes += bytes;
   }
 
   /** Takes the free space, and returns how much must be deleted now, or 0. */

@@ -333,17 +333,27 @@ function setUpLine(source: Partial<LineSource> = {}) {
   return parts;
 }
 
-test('HistoryStore gives one file to a copy at the line, unless an earlier state is read', () => {
-  const { disk, store, indexes } = setUpLine();
-  store.claims.claim('a', { bytes: 50_000, extraBytes: 0 }, store.spaceForCopy(GIB, {}));
-  {
-    using pages = new PageFile(disk, '/data/past.tmp');
-    pages.makeExpendable(store.rebuilt);
-    store.onBelowLine();
-    assert.equal(indexes(1).length, 100);
-  }
+test('HistoryStore gives one file to a copy at the line, but none to a restore that fails', () => {
+  const { store } = setUpLine();
+  const size = { bytes: 50_000, extraBytes: 0 };
+  store.claims.claim('copy', size, store.spaceForCopy(GIB, {}));
+  store.claims.claim('restore', { ...size, isRestore: true }, store.spaceForCopy(GIB, {}));
+  store.claims.abandon('restore');
+  store.onBelowLine();
+  assert.equal(store.givenUp, 0);
+  store.claims.release('restore');
   store.onBelowLine();
   assert.equal(store.givenUp, 1);
+});
+
+test('HistoryStore deletes many files for the line in several turns', () => {
+  const { clock, disk, store, append } = setUpLine();
+  for (let group = 2; group < 100; group++) append(group, 1);
+  disk.freeBytes = () => GIB / 2;
+  store.onBelowLine();
+  assert(store.givenUp < 20);
+  clock.advance(100);
+  assert.equal(store.bytes, 0);
 });
 
 test('HistoryStore keeps the history that feeds an archive below the line', () => {

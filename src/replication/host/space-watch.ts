@@ -9,7 +9,7 @@ import { Scope } from '../../base/system/scope.ts';
 
 /**
  * The minimum interval between free space checks. A disk with more free space takes longer to fill,
- * so this value is multiplied by the free GiB above the line. The result is capped at `LOOK_MS_MAX`.
+ * so this value is multiplied by the free GiB above the line, up to `LOOK_MS_MAX`.
  */
 const CHECK_INTERVAL_MS = 250;
 const LOOK_MS_MAX = 5000;

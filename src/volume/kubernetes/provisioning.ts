@@ -67,7 +67,7 @@ export class Provisioning {
     if (seen !== null) await this.drop(seen);
   }
 
-  /** Fails if the volume has changed, or if it has a history and no undo can be kept. */
+  /** Fails if the volume has changed, or has a history and the disk is too full for its undo. */
   async drop(seen: SeenVolume): Promise<void> {
     const isForced = !seen.keepsHistory;
     await this.#management.drop(seen.volume, isForced, seen).catch(nullIf('unknown-database'));

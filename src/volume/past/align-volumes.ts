@@ -28,8 +28,9 @@ export async function alignVolumes(
   const losses: string[] = [];
   const withoutMetadata = new Set<string | null>();
   for (const name of timeline.names.filter(isMetadataDatabase)) {
-    const volume = timeline.holderAt(name, moment)?.holder.settings.volume;
-    if (volume === undefined) continue;
+    const holder = timeline.holderAt(name, moment)?.holder;
+    const volume = holder?.settings.volume;
+    if (holder === undefined || volume === undefined) continue;
     const request = { volume, moment, only: [] };
     using found = await momentFromArchive(source, request).catch((error: unknown) => {
       // The cluster's other databases, and the parts of this volume, are better than nothing.
@@ -42,7 +43,8 @@ export async function alignVolumes(
       return null;
     });
     if (found === null) continue;
-    if (found.shortfall !== null && !found.isDamaged && !allowsEarlier)
+    const mayBeEarlier = allowsEarlier || isDroppedFork(timeline.lineageOf(holder));
+    if (found.shortfall !== null && !found.isDamaged && !mayBeEarlier)
       throw new QuorliteError('not-kept', `${found.shortfall}. To take it, add --restore-earlier`);
     if (found.warning !== null) (found.isDamaged ? losses : warnings).push(found.warning);
     const { group, point } = found.metadata;
@@ -69,6 +71,13 @@ export async function alignVolumes(
     warnings: [...others.warnings, ...warnings],
     losses: [...others.losses, ...losses],
   };
+}
+
+/** Such a volume may be erased before its end is uploaded, and must not hold up all others. */
+function isDroppedFork(lineage: readonly Keyed[]): boolean {
+  const last = lineage.at(-1);
+  const isDropped = last?.ending === 'whole' || last?.ending === 'lost';
+  return isDropped && last.settings.attached?.fork !== undefined;
 }
 
 /** Makes an ordinary database of a SQLite file whose metadata is lost. */

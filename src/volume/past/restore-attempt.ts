@@ -101,7 +101,7 @@ class RestoreAttempt {
     this.#parts = parts;
     this.#token = token;
     this.#plan = plan;
-    this.#room = parts.operations.rooms.open();
+    this.#room = parts.operations.rooms.open({ isRestore: true });
     // `run` throws the failure too, and there may be no operation that waits for it.
     markHandled(this.#decision.promise);
   }

@@ -161,7 +161,7 @@ class ClaimsController {
   #startIfAllowed(watches: StorageWatches, due: DueStep): void {
     const { volume, step } = due;
     const { clock } = this.#options.scope;
-    const alike = [...this.#running.values()].filter((one) => isClone(one.step) === isClone(step));
+    const alike = [...this.#running.values()].filter((one) => queueOf(one.step) === queueOf(step));
     if (this.#running.has(volume) || alike.length >= RUNNING_MAX) return;
     const last = this.#attempts.get(volume);
     const isRepeat = last !== undefined && isDeepStrictEqual(last.step, step);
@@ -207,6 +207,8 @@ class ClaimsController {
   }
 }
 
-function isClone(step: ClaimStep): boolean {
-  return step.kind === 'create volume' && step.request.source !== null;
+/** The making and the drop of a clone each read a whole volume. */
+function queueOf(step: ClaimStep): 'clones' | 'drops' | 'quick' {
+  if (step.kind === 'drop volume') return 'drops';
+  return step.kind === 'create volume' && step.request.source !== null ? 'clones' : 'quick';
 }

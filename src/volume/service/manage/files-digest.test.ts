@@ -37,3 +37,9 @@ test("FilesDigest overlooks a pod's fsGroup only for a claim", async () => {
   assert.notEqual(await digestOf(mounted), GOLDEN);
   assert.equal(await digestOf(mounted, true), await digestOf([file('a.db', 'x')], true));
 });
+
+test('FilesDigest sees that a file has come and gone, except beside a database', async () => {
+  const at = (ms: number, name: string) => digestOf([emptyRoot(ms), file(name, 'x')]);
+  assert.notEqual(await at(0, 'plain'), await at(1, 'plain'));
+  assert.equal(await at(0, 'a.db'), await at(1, 'a.db'));
+});

@@ -1,10 +1,11 @@
 /**
- * Digests of a volume's files that leave out what a mount and a reader change: the times other than
- * a plain file's last write, and the files that SQLite keeps beside an open database. The catalog
- * stores them. With another definition, earlier forks would count as changed, and keep their undos.
+ * Digests of a volume's files that leave out what a mount and a reader change: access times, the
+ * files that SQLite keeps beside an open database, and the times of that database and its folder.
+ * The catalog stores the digests. With another definition, earlier forks would keep their undos.
  */
 
 import { createHash, type Hash } from 'node:crypto';
+import { posix } from 'node:path';
 
 import { MODE } from '../../core/inode.ts';
 import { isZero } from '../../core/sqlite-format.ts';
@@ -24,6 +25,8 @@ export class FilesDigest {
   readonly #databases = new Set<string>();
   /** The first path of each file with several names. */
   readonly #linked = new Map<string | null, string>();
+  /** The time of a folder shows that a file has come and gone. */
+  readonly #folderTimes = new Map<string, bigint>();
   readonly #hasClaim: boolean;
 
   constructor(hasClaim: boolean) {
@@ -45,6 +48,9 @@ export class FilesDigest {
     for await (const entry of entries) {
       const { path, identity, isDatabase } = entry;
       if (isDatabase) this.#databases.add(path);
+      if (isDatabase) this.#folderTimes.delete(posix.dirname(path));
+      const { mode, mtimeNs } = entry.attributes;
+      if ((mode & MODE.type) === MODE.directory) this.#folderTimes.set(path || '.', mtimeNs);
       if (this.#isCompanion(entry)) {
         yield entry;
         continue;
@@ -54,6 +60,7 @@ export class FilesDigest {
       this.#names.update(JSON.stringify([path, firstPath, this.#attributesOf(entry)]));
       yield firstPath === path ? { ...entry, read: () => this.#read(entry) } : entry;
     }
+    for (const mtimeNs of this.#folderTimes.values()) this.#names.update(`${mtimeNs},`);
   }
 
   #isCompanion({ path, attributes }: SourceEntry): boolean {

@@ -220,6 +220,7 @@ export class VolumeManagement {
         this.#parts.logger.info?.('Dropped an unchanged fork, which keeps no undo', fields);
         return { id: null, copyOf, warnings };
       }
+      for (const warning of warnings) this.#parts.logger.warn?.(warning);
       this.#parts.logger.info?.('Dropped a volume', { volume, id: folder.id });
       return { id: hasData ? folder.id : null, warnings };
     });

@@ -1,3 +1,4 @@
+import { FREE_BYTES } from '../../../base/disk/free-space.ts';
 import { decodeText, encodeText } from '../../../base/pure/bytes.ts';
 import { isWorthRetry } from '../../../base/pure/error-table.ts';
 import { hasCode, messageOf } from '../../../base/pure/errors.ts';
@@ -19,6 +20,8 @@ interface Standing {
   seen: string;
   /** The earliest time for the next round, unless the disk is nearly full. */
   dueAt: number;
+  /** The same below the line of `--keep-free`, where a disk may stay for months. */
+  hurriedAt: number;
   isRunning: boolean;
   oldest: ReadonlyMap<GroupId, Index>;
 }
@@ -27,6 +30,9 @@ const LOOK_MS = 1000;
 
 /** The pause after a round, for each row and file. So rounds take about 1 % of a core. */
 const PAUSE_MS_PER_ITEM = 0.1;
+
+/** Below the line, the pause is shorter by this factor. */
+const HASTE = 10;
 
 /** Starts a round of garbage collection for a volume whenever the names of its blobs change. */
 export class BlobCollector {
@@ -72,11 +78,14 @@ export class BlobCollector {
     const standing = this.#standings.get(blobs) ?? {
       seen: '',
       dueAt: 0,
+      hurriedAt: 0,
       isRunning: false,
       oldest: new Map(),
     };
     this.#standings.set(blobs, standing);
-    const isDue = clock.now() >= standing.dueAt || node.opened.space.isBelowLine;
+    const { freeBytes, isBelowLine } = node.opened.space;
+    const isUrgent = freeBytes < FREE_BYTES.history || node.history.line.threatensUndos;
+    const isDue = isUrgent || clock.now() >= (isBelowLine ? standing.hurriedAt : standing.dueAt);
     // The narrowing of a pin is a change, so a round follows it.
     if (standing.isRunning || !isDue || blobs.pins.keepsAll || node.opened.disks.hangs) return;
     standing.isRunning = true;
@@ -94,6 +103,7 @@ export class BlobCollector {
       await round.run();
     } finally {
       standing.dueAt = this.#parts.clock.now() + round.work * PAUSE_MS_PER_ITEM;
+      standing.hurriedAt = this.#parts.clock.now() + (round.work * PAUSE_MS_PER_ITEM) / HASTE;
     }
     problemsOf(this.#parts.logger).clear({ kind: 'space-not-freed', subject: blobs.files.path });
     standing.oldest = round.oldest;
