@@ -39,7 +39,7 @@ export const USAGE = `npm run long-run -- [options]
 
 npm run long-run -- --ageing [options]
   Runs twenty volumes on three machines, and fails if their use of anything keeps growing.
-  --duration TIME      a shorter run than the default is still warming up, and fails (default: 2h)
+  --duration TIME      at least 24m; a short run can take warming up for growth (default: 2h)
   --out DIRECTORY      for the summary, the samples and the nodes' logs (default: build/ageing)
   --package DIRECTORY  a built checkout, or a link to one, from which each machine boots
                        (default: a new build of this checkout)

@@ -8,7 +8,7 @@ import type { AgeingOptions } from '../options.ts';
 import { buildPackage } from '../programs.ts';
 import { AgeingCluster } from './cluster.ts';
 import { AgeingMachine } from './machine.ts';
-import { CONTROL_PLAN, MACHINE_IDS, QUARTER_MINUTES, SAMPLE_S, stepsOf } from './plan.ts';
+import { CONTROL_PLAN, MACHINE_IDS, offsetMsOf, sampleSecondsOf, stepsOf } from './plan.ts';
 import { type Readings, Recording } from './recording.ts';
 import { WriterProcess } from './writer-process.ts';
 
@@ -43,11 +43,12 @@ export async function ageCluster(options: AgeingOptions): Promise<void> {
       await pause(everyMs + 1 - (recording.elapsedMs % everyMs));
     }
   };
-  recording.note({ kind: 'begin', durationS: durationMs / 1000 });
+  const durationS = durationMs / 1000;
+  recording.note({ kind: 'begin', durationS });
   await Promise.all([
     followSchedule(cluster, recording, durationMs),
     repeat('the control', CONTROL_PLAN.everyMs, control),
-    repeat('a sample', SAMPLE_S * 1000, () => takeSample(machines, recording)),
+    repeat('a sample', sampleSecondsOf(durationS) * 1000, () => takeSample(machines, recording)),
   ]);
   await cluster.finish();
   recording.note({ kind: 'end' });
@@ -72,9 +73,10 @@ async function followSchedule(
   recording: Recording,
   durationMs: number,
 ): Promise<void> {
+  const quarterMs = durationMs / 4;
   for (let quarter = 0; quarter < 4 && recording.elapsedMs < durationMs; quarter++) {
     for (const [minute, step] of stepsOf(quarter)) {
-      const dueMs = ((quarter + minute / QUARTER_MINUTES) * durationMs) / 4;
+      const dueMs = quarter * quarterMs + offsetMsOf({ minute, quarterMs });
       await pause(Math.max(0, dueMs - recording.elapsedMs));
       const text = Object.values(step).join(' ');
       recording.note({ kind: 'step', text });

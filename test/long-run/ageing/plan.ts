@@ -75,11 +75,21 @@ export const CONTROL_PLAN: VolumePlan = {
   baseMib: 1,
 };
 
-/** The time between two samples. */
-export const SAMPLE_S = 15;
+/** A short run begins its rolling restart early enough for this much time. */
+const RESTART_MS = 90_000;
 
 /** The minutes of `stepsOf` are those of a run of two hours. Other runs stretch them. */
-export const QUARTER_MINUTES = 30;
+const QUARTER_MINUTES = 30;
+
+/** Returns the seconds between two samples. A short run needs them more often for its medians. */
+export function sampleSecondsOf(durationS: number): number {
+  return durationS < 3600 ? 5 : 15;
+}
+
+/** Returns how long after the start of its quarter a step of that minute is due. */
+export function offsetMsOf({ minute, quarterMs }: { minute: number; quarterMs: number }): number {
+  return Math.min((minute / QUARTER_MINUTES) * quarterMs, Math.max(0, quarterMs - RESTART_MS));
+}
 
 /** Returns the steps of a quarter, from 0 to 3, each with the minute at which it is due. */
 export function stepsOf(quarter: number): readonly (readonly [number, ScheduledStep])[] {

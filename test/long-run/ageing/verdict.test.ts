@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { CONTROL_PLAN, MACHINE_IDS, SAMPLE_S, VOLUME_PLANS } from './plan.ts';
+import { CONTROL_PLAN, MACHINE_IDS, sampleSecondsOf, VOLUME_PLANS } from './plan.ts';
 import type { AgeingEvent, Readings } from './recording.ts';
 import { judgeAgeing } from './verdict.ts';
 
@@ -12,6 +12,7 @@ interface Moment {
   readonly latenciesMs: Record<string, number[]>;
 }
 
+const SAMPLE_S = sampleSecondsOf(7200);
 const BEGIN: AgeingEvent = { kind: 'begin', durationS: 7200 };
 const END: AgeingEvent = { kind: 'end' };
 

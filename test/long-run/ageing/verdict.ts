@@ -1,6 +1,12 @@
 import { median } from '../../../bench/statistics.ts';
 import { table } from '../summary.ts';
-import { CONTROL_PLAN, MACHINE_IDS, SAMPLE_S, STEADY_MACHINE, VOLUME_PLANS } from './plan.ts';
+import {
+  CONTROL_PLAN,
+  MACHINE_IDS,
+  sampleSecondsOf,
+  STEADY_MACHINE,
+  VOLUME_PLANS,
+} from './plan.ts';
 import type { AgeingEvent, AgeingRecord, AgeingSample, Readings } from './recording.ts';
 import { type AgeingTrend, latencyOf, type Quarters, readingsOf, trendsOf } from './trends.ts';
 
@@ -67,7 +73,7 @@ function gapsOf(quarters: Quarters, quarterS: number): string[] {
   return quarters.flatMap((samples, at) =>
     MACHINE_IDS.flatMap((id) => {
       const { length } = readingsOf(samples, id).filter((one) => 'node.memoryMib' in one);
-      const isEnough = length >= (SAMPLED_SHARE_MIN * quarterS) / SAMPLE_S;
+      const isEnough = length >= (SAMPLED_SHARE_MIN * quarterS) / sampleSecondsOf(4 * quarterS);
       return isEnough ? [] : `${id} has only ${length} samples in quarter ${at + 1}`;
     }),
   );
