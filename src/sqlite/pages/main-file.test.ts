@@ -105,6 +105,8 @@ test('MainFile.checkpoint() works again after the disk was full at any of its ca
         assert([version - 1, version].includes(found), `recovered unexpected version ${found}`);
       }
     }
+    // The attempt that succeeded has not reached its fault.
+    disk.fault = null;
     assert.equal(checkPages(main, versions), version);
     main = openState(disk);
     assert.equal(checkPages(main, versions), version);

@@ -10,7 +10,7 @@ import { CachedPages, type PageCache, type SharedPageCache } from './page-cache.
 import type { PageSums } from './page-sums.ts';
 import { recover } from './recovery.ts';
 import { StateDirectory, type StatePlace } from './state-directory.ts';
-import type { CheckpointInfo, StateMark } from './state-record.ts';
+import { type CheckpointInfo, isSameMark, type StateMark } from './state-record.ts';
 import { PinnedPages, type VersionedPages } from './versioned-pages.ts';
 
 /**
@@ -259,6 +259,11 @@ export class MainFile implements BaseFile {
       checkFreeSpace(this.#directory.disk, this.#directory.path, cutBytes);
     const changed = versions.changedSince(this.mark?.index ?? 0, pages.version);
     yield* this.beforeChange({ mark, pages, changed });
+    // If a log ends with a no-op, no checkpoint reaches its end, so one is asked for each minute.
+    if (changed.length === 0 && this.mark !== null && isSameMark(this.mark, mark)) {
+      versions.checkpointed(mark.index);
+      return mark;
+    }
     yield* this.#preserve(versions, changed, pages.pageCount);
     yield* this.#state.commit({ mark, pages, changed });
     yield* this.#finish(versions);

@@ -148,6 +148,15 @@ test('MainFile.checkpoint() adds a few bytes, however many pages and replies the
   assert.equal(sizes.filter((bytes) => bytes > 300).length, 2, sizes.join());
 });
 
+test('MainFile.checkpoint() writes nothing if the files have its state', () => {
+  const { disk, main, versions } = savedUpTo(2);
+  const { calls } = disk;
+  assert.equal(save(main, versions, 2).index, 2);
+  assert.equal(disk.calls, calls);
+  const mark = settle((done) => main.checkpoint(versions, factsOf(3), done));
+  assert.deepEqual(open(disk).mark, mark);
+});
+
 test('MainFile.checkpoint() begins version 2 only when it may, and continues it', () => {
   const { disk, versions } = savedUpTo(0);
   const found = [openState, openState, open, open, openState].map((opener, at) => {

@@ -49,6 +49,12 @@ export interface StoredState {
   readonly sums: PageSums;
 }
 
+/** Whether two marks have equal content. */
+export function isSameMark(a: StateMark, b: StateMark): boolean {
+  const isSameEntry = a.index === b.index && equalBytes(a.digest, b.digest);
+  return isSameEntry && equalBytes(a.metadata, b.metadata);
+}
+
 /** Writes page checksums, metadata, and a record that describes both. Returns that record. */
 export function* writeState(
   writer: PieceWriter,
