@@ -162,7 +162,9 @@ export class Chain {
   }
 
   takeEffects(): Effects<ChainMessage> | null {
-    return takeEffects(this.#state);
+    const effects = takeEffects(this.#state);
+    this.#state.log.forgetLongRange();
+    return effects;
   }
 
   deadline(): number {
@@ -170,7 +172,9 @@ export class Chain {
   }
 
   entries(after: Index, through: Index): readonly Entry[] {
-    return this.#state.log.entries(after, through);
+    const entries = this.#state.log.entries(after, through);
+    this.#state.log.forgetLongRange();
+    return entries;
   }
 
   /** Frees the memory and the temporary files of the log, when the group is closed. */

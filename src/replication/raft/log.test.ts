@@ -135,3 +135,13 @@ test('Log.append() rejects an index gap and a decreasing term', () => {
   assert.throws(() => log.append([entry(7, 2)], 0), /cannot follow 5 of term 2/);
   assert.throws(() => log.append([entry(6, 1)], 0), /cannot follow 5 of term 2/);
 });
+
+test('lastCommand() skips the entries of elections, back to the start of the log', () => {
+  const kinds = ['noop', 'normal', 'normal', 'noop', 'noop', 'normal'] as const;
+  const entries = kinds.map((kind, at) => ({ index: 11 + at, term: 1, kind, data: Buffer.of() }));
+  const log = new Log({ index: 10, term: 1 }, entries);
+  assert.deepEqual(
+    entries.map(({ index }) => log.lastCommand(index)),
+    [10, 12, 13, 13, 13, 16],
+  );
+});

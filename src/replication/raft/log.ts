@@ -10,7 +10,7 @@ const ENTRY_OVERHEAD_BYTES = 24;
 /** A longer range of a spooled log is read entry by entry, and so never is in memory at once. */
 const EAGER_BYTES_MAX = 16_777_216;
 
-/** A longer range is not cached, because its objects would stay while the log is idle. */
+/** A longer range does not stay cached, because its objects would remain while the log is idle. */
 const MEMO_ENTRIES_MAX = 64;
 
 /** What V8's heap holds for each entry and each span, with the room by which arrays grow. */
@@ -111,8 +111,13 @@ export class Log {
       if (isSpooled && isLong) entries.push(this.lazyEntry(index));
       else entries.push({ index, term, kind, data: this.#dataOf(index) });
     }
-    if (!isSpooled && entries.length <= MEMO_ENTRIES_MAX) this.#memo = { after, through, entries };
+    if (!isSpooled) this.#memo = { after, through, entries };
     return entries;
+  }
+
+  /** Frees a long result of `entries()`. Call it when nothing else will ask for that range. */
+  forgetLongRange(): void {
+    if (this.#memo !== null && this.#memo.entries.length > MEMO_ENTRIES_MAX) this.#memo = null;
   }
 
   /** Returns an entry that reads its data from this log at each use. */

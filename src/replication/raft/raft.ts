@@ -194,7 +194,9 @@ export class Raft {
    * Each item is returned only once. Returns null if there is no work.
    */
   takeEffects(): Effects | null {
-    return takeEffects(this.#state);
+    const effects = takeEffects(this.#state);
+    this.#state.log.forgetLongRange();
+    return effects;
   }
 
   /** Returns the time at which `tick` must next be called. It may already have passed. */
@@ -229,7 +231,9 @@ export class Raft {
 
   /** Returns the entries in (after, through], all of which must be in the log. */
   entries(after: Index, through: Index): readonly Entry[] {
-    return this.#state.log.entries(after, through);
+    const entries = this.#state.log.entries(after, through);
+    this.#state.log.forgetLongRange();
+    return entries;
   }
 
   /** Returns the term at `index`, or null if the index is compacted or beyond the log. */

@@ -60,10 +60,7 @@ class Fixture {
     core: {
       commit: MARK.index,
       first: 1,
-      entries: (_after: number, through: number) => [
-        { kind: 'normal', index: MARK.index },
-        ...(through > MARK.index ? [{ kind: 'noop', index: through }] : []),
-      ],
+      lastCommand: () => MARK.index,
       config: MARK.config,
       markAt: (index: number) => ({ ...MARK, index }),
     },
