@@ -1,3 +1,5 @@
+import assert from 'node:assert/strict';
+
 import { MemoryDisk } from '../../base/disk/memory-disk.ts';
 /** Shared helpers for journal tests: a manual clock and an in-memory model of a group's log. */
 import type { Clock, Timer } from '../../base/pure/clock.ts';
@@ -141,6 +143,13 @@ export class ModelGroup {
 
   get last(): Index {
     return this.entries.at(-1)?.index ?? this.mark?.index ?? 0;
+  }
+
+  /** Returns the mark with which Raft compacts the log through `index`. */
+  markOf(index: Index): SnapshotMark {
+    const entry = this.entries.find((one) => one.index === index);
+    assert(entry !== undefined, `The model has no entry ${index}`);
+    return markAt(index, entry.term);
   }
 
   apply(write: Write): void {

@@ -176,7 +176,7 @@ class CrashLoop {
     const entries = this.#someEntries(model, dice === 2 ? Math.max(start, committed) : model.last);
     if (dice < 6 && committed > start) {
       const index = start + 1 + below(this.#random, committed - start);
-      return writeOf({ compacted: markAt(index, term), commit: committed, entries });
+      return writeOf({ compacted: model.markOf(index), commit: committed, entries });
     }
     return writeOf({ entries, commit: committed });
   }

@@ -91,7 +91,7 @@ class Run {
     if (dice === 1) return writeOf({ installed: markAt(model.last + 5, term) });
     if (dice === 2 && model.last > start) {
       const index = start + 1 + below(random, model.last - start);
-      return writeOf({ compacted: markAt(index, term), commit: index });
+      return writeOf({ compacted: model.markOf(index), commit: index });
     }
     const back = dice === 3 ? below(random, model.last - start + 1) : 0;
     const bytes = [10, 300, 2000, 9000][below(random, 4)] ?? 10;
