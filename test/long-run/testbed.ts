@@ -35,7 +35,7 @@ const NODE_ARGS: readonly string[] = [
   ['--election-timeout', '2s', '--heartbeat', '200ms'],
   // Limits that do not depend on the machine.
   ['--memory', '1GiB', '--read-workers', '2'],
-  // Logs are compacted every minute or so, and a node that was away gets kept entries or a snapshot.
+  // Logs are compacted about every minute. A node that was away gets kept entries or a snapshot.
   ['--compact-bytes', '128KiB', '--trailing-bytes', '16KiB'],
 ].flat();
 

@@ -147,11 +147,8 @@ export class DatabaseNode {
   static async open(options: NodeOptions, events: DatabaseNodeEvents): Promise<DatabaseNode> {
     const { logger, readWorkers, writeTimeoutMs, functions: url, initialFile } = options;
     const sql = options.ports?.sql ?? THREADED_SQL;
-    const sqlite = new SharedSqlite({
-      random: sql.random,
-      timeZone: sql.timeZone,
-      functions: url === null ? null : await declareFunctions(url),
-    });
+    const functions = url === null ? null : await declareFunctions(url);
+    const sqlite = new SharedSqlite({ random: sql.random, timeZone: sql.timeZone, functions });
     const clock = new ClusterClock(options.ports?.clock ?? new SystemClock(), logger);
     const pool = poolOf(sql, { clock, readWorkers, functions: sqlite.functions });
     const machines = new Map<GroupId, DatabaseMachine>();
