@@ -143,6 +143,11 @@ export class CopyRoom implements Disposable {
     this.#phase = 'complete';
   }
 
+  /** Call it if the copy fails after `confirm`. Its claim then lasts while it leaves the disks. */
+  abandon(): void {
+    if (this.#phase === 'complete') this.#phase = 'copying';
+  }
+
   [Symbol.dispose](): void {
     this.#scope.stop();
     if (this.#claim === null || this.#parts.scope.isStopped) return;

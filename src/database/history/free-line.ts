@@ -32,6 +32,9 @@ const ACCOUNT_MS = 30_000;
 /** A checkpoint or the collector of blobs may end a small shortage, so undos wait this long. */
 const PATIENCE_MS = 3000;
 
+/** A large file is freed in steps, at about this rate or faster. */
+const FREED_BYTES_PER_MS = 500_000;
+
 /** A shortage is small up to this part of the line. */
 const SMALL_SHARE = 1 / 16;
 
@@ -84,6 +87,7 @@ export class FreeLine {
     if (this.freeingBytes === 0)
       this.#freeing = { bytes: 0, until: this.#clock.now() + PATIENCE_MS };
     this.#freeing.bytes += bytes;
+    this.#freeing.until += bytes / FREED_BYTES_PER_MS;
   }
 
   /** Takes the free space, and returns how much must be deleted now, or 0. */

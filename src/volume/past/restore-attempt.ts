@@ -117,6 +117,7 @@ class RestoreAttempt {
         if (--left === 0) throw moved();
       this.#decision.resolve();
     } catch (error) {
+      room.abandon();
       this.#decision.reject(error);
       throw error;
     } finally {
