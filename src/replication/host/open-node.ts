@@ -1,5 +1,5 @@
 import type { Disk } from '../../base/disk/disk.ts';
-import { checkFreeSpace } from '../../base/disk/free-space.ts';
+import { checkFreeSpace, FREE_BYTES } from '../../base/disk/free-space.ts';
 import { DirectoryLock } from '../../base/disk/lock.ts';
 import { NodeDisk } from '../../base/disk/node-disk.ts';
 import { finished } from '../../base/disk/task.ts';
@@ -269,7 +269,8 @@ export function assembleHost(options: HostOptions, parts: HostParts): OpenedNode
     groupsStored: () =>
       [storage, directory, snapshots, handoff, missed.files].flatMap((at) => at?.groups ?? []),
     checkFreeSpace: (bytes) => {
-      missed.makeRoomFor(bytes);
+      const usableBytes = disk.freeBytes(directory.snapshotsPath) + missed.reclaimableBytes;
+      if (usableBytes - bytes >= FREE_BYTES.temporary) missed.makeRoomFor(bytes);
       checkFreeSpace(disk, directory.snapshotsPath, bytes);
     },
     start: () => host.start(options.peerAdvertise ?? transport.address ?? ownAddress(options)),
