@@ -11,16 +11,16 @@ import { execute } from './sql.ts';
 
 const NODES = [0, 1, 2];
 const TIMEOUT_MS = 60_000;
+const SLEEPY = { sleepAfterMs: 500, transactionLimits: { idleMs: 50, totalMs: 1000 } };
 
 test('a rolling restart keeps the changes of a database that sleeps meanwhile', async () => {
-  const transactionLimits = { idleMs: 50, totalMs: 1000 };
-  await using cluster = await TestCluster.start(3, { sleepAfterMs: 500, transactionLimits });
-  await cluster.node(0).databases.create('shop', TIMEOUT_MS, { changes: true });
-  await checkRollingRestart(cluster, 'shop', async (at) => {
-    const isAsleep = (): true | null =>
-      cluster.node(at).database.status().databasesAwake === 1 || null;
-    await until('the database to sleep', isAsleep, TIMEOUT_MS);
-  });
+  await using cluster = await TestCluster.start(3, SLEEPY);
+  await checkSleepingDatabase(cluster);
+});
+
+test('a rolling restart keeps those changes if each node returns by a snapshot', async () => {
+  await using cluster = await TestCluster.start(3, { ...SLEEPY, missedBytesMax: 0 });
+  await checkSleepingDatabase(cluster);
 
   await cluster.node(0).databases.drop('shop', TIMEOUT_MS);
   const kept = (): string[] =>
@@ -70,6 +70,15 @@ async function checkRollingRestart(
     for (const [skipped, after] of [0, ...written].entries())
       assert.deepEqual(await entriesAfter(database, after), written.slice(skipped));
   }
+}
+
+async function checkSleepingDatabase(cluster: TestCluster): Promise<void> {
+  await cluster.node(0).databases.create('shop', TIMEOUT_MS, { changes: true });
+  await checkRollingRestart(cluster, 'shop', async (at) => {
+    const isAsleep = (): true | null =>
+      cluster.node(at).database.status().databasesAwake === 1 || null;
+    await until('the database to sleep', isAsleep, TIMEOUT_MS);
+  });
 }
 
 /** Returns the indexes of the log entries after `after` that have recorded changes. */
