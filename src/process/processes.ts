@@ -107,11 +107,7 @@ export function descriptorInfosOf(pid: number): string[] {
 
 /** Reads one of those files. That can wait for a file system which the process uses. */
 export function readDescriptorInfo(path: string): DescriptorInfo {
-  return parseDescriptorInfo(path, read(path));
-}
-
-/** Like `readDescriptorInfo`, for a caller that has the file's text. */
-export function parseDescriptorInfo(path: string, text: string): DescriptorInfo {
+  const text = read(path);
   return { path, ino: Number(INODE.exec(text)?.[1]), hasWriteLease: leasedIn(text).length > 0 };
 }
 

@@ -65,19 +65,17 @@ other = create('other'); os.read(other, 1); os.close(brief)`;
   assert.equal(await ask(`result = open('leased').read().count('y')`), '400');
 });
 
-for (const count of [1, 200])
-  test(`a lease is found while /proc/PID/fdinfo waits, with ${count} more open`, async () => {
-    await using machines = await Machines.make(1);
-    await addUser(machines);
-    await using _node = await startNode(machines, '');
-    assert.equal(await ask(`for _ in range(${count}): os.dup(2)`), 'done');
-    // With many descriptors, the worker that reads /proc starts meanwhile.
-    assert.equal(await ask(`os.read(create('first'), 1)`), 'done');
-    await untilIdle(`['first']`);
-    const read = `file = create('events'); lease(file); read_in_epoll(file)`;
-    // After the close, no later search can find the lease, which the mapping keeps.
-    assert.equal(await ask(`${read}; os.close(file); os.fsync(folder); result = signals`), '[]');
-  });
+test('a lease is found while /proc/PID/fdinfo waits for the mount', async () => {
+  await using machines = await Machines.make(1);
+  await addUser(machines);
+  await using _node = await startNode(machines, '');
+  // The thread that reads /proc starts meanwhile.
+  assert.equal(await ask(`os.read(create('first'), 1)`), 'done');
+  await untilIdle(`['first']`);
+  const read = `file = create('events'); lease(file); read_in_epoll(file)`;
+  // After the close, no later search can find the lease, which the mapping keeps.
+  assert.equal(await ask(`${read}; os.close(file); os.fsync(folder); result = signals`), '[]');
+});
 
 test('flushes leave idle files alone, and cover their next stores', async () => {
   await using machines = await Machines.make(1);

@@ -70,7 +70,7 @@ export async function loadOptional<T>(attempted: string, imported: Promise<T>): 
  * it while a module loads: in a bundle it may throw, and `checkPackageFiles` must report that.
  */
 export function packageFile(path: string): URL {
-  // This module is `src/base/system/package-files.ts`, or part of a file in a folder of `dist`.
+  // This module is `src/base/system/package-files.ts`, or part of a file in `dist/chunks`.
   return new URL(`${HERE?.endsWith('.ts') ? '../../..' : '../..'}/${path}`, HERE);
 }
 

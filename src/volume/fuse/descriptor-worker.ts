@@ -1,8 +1,8 @@
-// Answers the questions of a `DescriptorReader`.
+// Answers the questions of a `DescriptorThread`.
 
 import { workerParent } from '../../base/system/threads.ts';
 import { descriptorInfosOf, readDescriptorInfo } from '../../process/processes.ts';
-import { type DescriptorQuestion, IDLE } from './descriptor-reader.ts';
+import { type DescriptorQuestion, IDLE } from './descriptor-thread.ts';
 
 const { data: progress, port } = workerParent<Int32Array>();
 

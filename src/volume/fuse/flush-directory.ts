@@ -14,7 +14,6 @@ import type { Mappings } from '../core/mappings.ts';
 import type { ThreadId } from '../core/open-files.ts';
 import { type Attributes, type InodeNumber, ROOT } from '../core/protocol.ts';
 import type { Volume } from '../core/volume.ts';
-import type { DescriptorLink } from './descriptor-reader.ts';
 import { type FuseReply, type FuseRequest, OPENED } from './messages.ts';
 import { OPCODE } from './opcodes.ts';
 import { WriteLeases } from './write-leases.ts';
@@ -31,7 +30,6 @@ export interface FlushDirectoryParts {
   readonly volume: Volume;
   readonly mappings: Mappings;
   readonly reply: FuseReply;
-  readonly descriptors: DescriptorLink;
   readonly onRound: (round: FlushedRound) => void;
 }
 
@@ -57,7 +55,7 @@ const OWNER_READS = 0o400;
 /** Answers the flusher's requests, which change nothing and never wait. */
 export class FlushDirectory {
   readonly #parts: FlushDirectoryParts;
-  readonly #leases: WriteLeases;
+  readonly #leases = new WriteLeases();
   #flusher: ThreadId | null = null;
   #flushed: InodeNumber[] = [];
   #leased: InodeNumber[] = [];
@@ -68,7 +66,6 @@ export class FlushDirectory {
 
   constructor(parts: FlushDirectoryParts) {
     this.#parts = parts;
-    this.#leases = new WriteLeases(parts.descriptors);
   }
 
   /** Whether the flusher has found the directory, and so needs the root's lock no more. */

@@ -12,7 +12,7 @@ import { type DescriptorInfo, leasedInodes } from '../../process/processes.ts';
 import type { HandleUsers } from '../core/mappings.ts';
 import type { ThreadId } from '../core/open-files.ts';
 import type { InodeNumber } from '../core/protocol.ts';
-import { type DescriptorLink, DescriptorReader } from './descriptor-reader.ts';
+import { DescriptorThread } from './descriptor-thread.ts';
 
 /** Descriptors by their inode number. A number may be of another mount. */
 type DescriptorInfos = ReadonlyMap<InodeNumber, readonly DescriptorInfo[]>;
@@ -34,7 +34,7 @@ interface WatchedHandle {
 
 /** The write leases on the files of one mount. */
 export class WriteLeases {
-  readonly #descriptors: DescriptorReader;
+  readonly #descriptors = new DescriptorThread();
   readonly #handles = new WeakMap<HandleUsers, WatchedHandle>();
   readonly #used = new WeakSet<HandleUsers>();
   /** The searches of this round of the flusher. */
@@ -42,10 +42,6 @@ export class WriteLeases {
   /** From this time on, the searches so far are within their share. */
   #paidAt = 0;
   #hasSeenLease = false;
-
-  constructor(descriptors: DescriptorLink) {
-    this.#descriptors = new DescriptorReader(descriptors);
-  }
 
   /** Whether the users of a file's handle have a write lease on it, or are likely to take one. */
   mayCover(ino: InodeNumber, users: HandleUsers): boolean {
@@ -107,9 +103,7 @@ export class WriteLeases {
     if (earlier !== undefined) return earlier;
     const beganAt = performance.now();
     const all = this.#descriptors.read(thread);
-    // A skipped search can miss a lease, so the slower reader may search as often.
-    const costMs = (performance.now() - beganAt) / this.#descriptors.slowdown;
-    this.#paidAt = Math.max(this.#paidAt, beganAt) + costMs / SEARCH.share;
+    this.#paidAt = Math.max(this.#paidAt, beganAt) + (performance.now() - beganAt) / SEARCH.share;
     if (all === null) return null;
     const infos = Map.groupBy(all, ({ ino }) => ino);
     this.#searched.set(thread, infos);

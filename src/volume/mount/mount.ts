@@ -16,7 +16,6 @@ import type { JobAccess } from '../../process/entrance.ts';
 import { AwaitedCountFile } from '../fuse/awaited-counts.ts';
 import {
   countsMessages,
-  DESCRIPTOR_READS_MAX,
   descriptorsOf,
   type MountedVolume,
   type MountTask,
@@ -77,7 +76,7 @@ export class Mount {
     this.#child = spawn(program, rest, {
       cwd: '/',
       detached: true,
-      env: { ...process.env, ...SYSTEM_ENVIRONMENT, ...LEAN_RUNTIME, ...threadPoolOf(plan) },
+      env: { ...process.env, ...SYSTEM_ENVIRONMENT, ...LEAN_RUNTIME },
       stdio: [...stdio, runtimeDescriptor()],
     });
     countMount(this.#child, plan.scratchBytes * plan.volumes.length);
@@ -245,11 +244,6 @@ export class Mount {
   #socket(descriptor: number): Socket {
     return must(this.#child.stdio[descriptor], () => `No socket ${descriptor}`) as Socket;
   }
-}
-
-/** Each volume can block its reads of /proc and one write to the node. One thread stays free. */
-function threadPoolOf({ volumes }: MountTask): NodeJS.ProcessEnv {
-  return { UV_THREADPOOL_SIZE: String(volumes.length * (DESCRIPTOR_READS_MAX + 1) + 1) };
 }
 
 function storeNamed(stores: readonly VolumeStore[], volume: string): VolumeStore {
