@@ -29,20 +29,26 @@ export class DescriptorThread {
   readonly #progress = new Int32Array(new SharedArrayBuffer(4)).fill(BUSY);
   #port: MessagePort | null = null;
 
+  /** Starts the worker unless it runs, and returns its port. */
+  start(): MessagePort {
+    const start = { data: this.#progress, resourceLimits: RESOURCE_LIMITS };
+    this.#port ??= startWorker('workers/descriptors', start).port;
+    return this.#port;
+  }
+
   /** Returns null if the worker is starting or stuck. */
   read(question: DescriptorQuestion): readonly DescriptorInfo[] | null {
     const progress = this.#progress;
-    const start = { data: progress, resourceLimits: RESOURCE_LIMITS };
-    this.#port ??= startWorker('workers/descriptors', start).port;
+    const port = this.start();
     if (Atomics.compareExchange(progress, 0, IDLE, BUSY) !== IDLE) return null;
     // The last answer may have come too late.
-    receiveMessageOnPort(this.#port);
-    this.#port.postMessage(question, []);
+    receiveMessageOnPort(port);
+    port.postMessage(question, []);
     for (let seen = BUSY; seen !== IDLE; seen = Atomics.load(progress, 0)) {
       const isLate = Atomics.wait(progress, 0, seen, READ_MS_MAX) === 'timed-out';
       if (isLate && Atomics.load(progress, 0) === seen) return null;
     }
-    const answer = must(receiveMessageOnPort(this.#port), () => 'The worker has not answered');
+    const answer = must(receiveMessageOnPort(port), () => 'The worker has not answered');
     return answer.message as DescriptorInfo[];
   }
 }

@@ -101,6 +101,8 @@ export class WriteLeases {
   #search(thread: ThreadId): DescriptorInfos | null {
     const earlier = this.#searched.get(thread);
     if (earlier !== undefined) return earlier;
+    // The start does not count. On a busy machine, it would use up the searches of several seconds.
+    this.#descriptors.start();
     const beganAt = performance.now();
     const all = this.#descriptors.read(thread);
     this.#paidAt = Math.max(this.#paidAt, beganAt) + (performance.now() - beganAt) / SEARCH.share;
