@@ -1,4 +1,5 @@
 import type { Disk, DiskFile } from '../../../src/base/disk/disk.ts';
+import { totalBytesOf } from '../../../src/base/disk/free-space.ts';
 import type { NodeJournal } from '../../../src/replication/host/node-ports.ts';
 import type { Write } from '../../../src/replication/raft/effects.ts';
 import type { Mutation } from '../mutations.ts';
@@ -134,7 +135,7 @@ function methods(disk: Disk): Disk {
       disk.syncDirectorySoon(directory, done);
     },
     freeBytes: (path) => disk.freeBytes(path),
-    totalBytes: (path) => disk.totalBytes(path),
+    totalBytes: (path) => totalBytesOf(disk, path),
   };
 }
 

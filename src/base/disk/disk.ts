@@ -26,8 +26,8 @@ export interface Disk {
   syncDirectorySoon(directory: string, done: SyncDone): void;
   /** Bytes free for use on the file system of `path`. */
   freeBytes(path: string): number;
-  /** The size of that file system. */
-  totalBytes(path: string): number;
+  /** The size of that file system. Only a free space in percent needs it. */
+  totalBytes?(path: string): number;
 }
 
 /** Called when a background sync finishes, with its error or null. */

@@ -70,7 +70,14 @@ export function checkFreeSpace(disk: Disk, path: string, bytes: number): void {
 /** Returns an amount in bytes, for the file system of `path`. @throws {QuorliteError} `disk` */
 export function bytesOfAmount(disk: Disk, path: string, amount: DiskAmount): number {
   if (amount.kind === 'bytes') return amount.bytes;
-  return Math.ceil((disk.totalBytes(path) * amount.percent) / 100);
+  return Math.ceil((totalBytesOf(disk, path) * amount.percent) / 100);
+}
+
+/** Returns the size of the file system of `path`. @throws {QuorliteError} `disk` */
+export function totalBytesOf(disk: Disk, path: string): number {
+  if (disk.totalBytes !== undefined) return disk.totalBytes(path);
+  const text = 'Cannot keep a percentage free: the disk has no totalBytes(). Give a size instead';
+  throw new QuorliteError('disk', text);
 }
 
 /** Returns the size of a file, or 0 if it does not exist. */

@@ -1,4 +1,5 @@
 import type { Disk, DiskFile, SyncDone } from '../../base/disk/disk.ts';
+import { totalBytesOf } from '../../base/disk/free-space.ts';
 
 /**
  * A disk whose syncs take `delayMs` longer, used only to benchmark slower disks. The delay blocks
@@ -83,7 +84,7 @@ export class DelayedDisk implements Disk {
   }
 
   totalBytes(path: string): number {
-    return this.#disk.totalBytes(path);
+    return totalBytesOf(this.#disk, path);
   }
 
   freeBytes(path: string): number {
