@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
-import { open } from '../../src/index.ts';
+import { type Database, open } from '../../src/index.ts';
 
 /** Writes that call a function need a worker, and the file `gate` decides how that one starts. */
 const MODULE = `
@@ -17,7 +17,8 @@ const MODULE = `
   const gate = () => readFileSync(import.meta.dirname + '/gate', 'utf8');
   if (gate() === 'broken') throw new Error('This thread cannot start');
   while (gate() !== 'open') await setTimeout(10);
-  export const twice = (n) => 2 * n;`;
+  export const twice = (n) => 2 * n;
+  export const endThread = () => process.exit();`;
 
 const INSERT = 'INSERT INTO t VALUES (twice(1))';
 const SOON = { timeoutMs: 1000 };
@@ -28,14 +29,12 @@ test('a write without a thread is no error of its SQL, and can be repeated', asy
   const functions = join(folder.path, 'functions.mjs');
   fs.writeFileSync(functions, MODULE);
   setGate('open');
-  const options = { directory: join(folder.path, 'data'), functions };
-  {
-    // On a slow machine, any write can start a worker.
-    await using earlier = await open(options);
-    await earlier.execute('CREATE TABLE t (n)');
-  }
-  await using db = await open(options);
+  await using db = await open({ directory: join(folder.path, 'data'), functions });
+  await db.execute('CREATE TABLE t (n)');
+  // On a slow machine, any statement can leave a worker behind, also one of `open()`.
+  await db.query('SELECT twice(1)');
   setGate('broken');
+  await endThreads(db);
   await assert.rejects(db.execute(INSERT), { code: 'disk', message: /cannot start/ });
 
   setGate('shut');
@@ -58,3 +57,12 @@ test('a write without a thread is no error of its SQL, and can be repeated', asy
   assert.equal(attempts, 2);
   assert.deepEqual(await db.query('SELECT n FROM t'), [{ n: 1 }, { n: 2 }]);
 });
+
+/** Ends the running workers one by one, until a statement needs a new one. */
+async function endThreads(db: Database): Promise<void> {
+  for (;;) {
+    const failure = await db.execute('INSERT INTO t VALUES (endThread())').then(String, String);
+    if (failure.includes('This thread cannot start')) return;
+    assert.match(failure, /worker thread exited/);
+  }
+}
