@@ -12,7 +12,7 @@ import {
   NO_BODY,
   packBody,
 } from './entry.ts';
-import type { KeptReply } from './kept-replies.ts';
+import type { KeptReply } from './reply-clients.ts';
 import { packSettings } from './settings.ts';
 
 const HEADER: EntryHeader = {

@@ -34,7 +34,7 @@ import { assert } from '../../base/pure/assert.ts';
 import { ByteReader, ByteWriter, NO_BYTES } from '../../base/pure/bytes.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { encodeHeader, type Header, readHeader } from './header.ts';
-import { type KeptReply, readReplies, writeReplies } from './kept-replies.ts';
+import { type KeptReply, readReplies, writeReplies } from './reply-clients.ts';
 import { closedBy, hasCloser, settingsByte, settingsFrom } from './settings.ts';
 import { compress, decompress, looksRandom } from './zstd.ts';
 

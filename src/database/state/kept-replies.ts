@@ -12,7 +12,8 @@
 import { type ByteReader, ByteWriter } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Index } from '../../replication/raft/entry.ts';
-import { ALONE, readKey, type RequestKey, writeKey } from '../../sqlite/request/request-key.ts';
+import { ALONE, type RequestKey } from '../../sqlite/request/request-key.ts';
+import { type KeptReply, readReplies, type ReplyClient, ReplyClients } from './reply-clients.ts';
 
 /** Maximum number of clients with stored replies. The least recently active is evicted first. */
 const CLIENTS_MAX = 32_768;
@@ -29,23 +30,9 @@ const REPLY_BYTES_MAX = 16_384;
 /** Estimated bytes of bookkeeping for each client and each reply, counted in the total size. */
 const FRAME_BYTES = 32;
 
-/** A reply and the key of its request. `results` is null if the reply was not kept. */
-export interface KeptReply {
-  readonly key: RequestKey;
-  readonly results: Uint8Array | null;
-}
-
-interface Client {
-  /** Log index of the client's last request. */
-  at: Index;
-  /** A request number. The client has received the replies to all requests numbered below it. */
-  received: number;
-  readonly replies: Map<number, KeptReply>;
-}
-
 /** Stores the replies to committed requests, so that this node can answer retries. */
 export class KeptReplies {
-  readonly #clients = new Map<string, Client>();
+  readonly #clients = new ReplyClients();
   #forgotten: Index;
   #bytes = 0;
 
@@ -55,6 +42,11 @@ export class KeptReplies {
    */
   constructor(forgotten: Index = 0) {
     this.#forgotten = forgotten;
+  }
+
+  /** An estimate of the memory, with the encoded copy that the last checkpoint keeps. */
+  get memoryBytes(): number {
+    return 2 * this.#bytes;
   }
 
   /** No request with a key was executed after this log index. */
@@ -92,9 +84,8 @@ export class KeptReplies {
       // of an earlier request would then look new, and would be executed a second time.
       if (this.expiryOf(reply.key) === null) this.#add(index, reply);
     }
-    for (const [name, client] of this.#clients) {
-      if (this.#clients.size <= CLIENTS_MAX && this.#bytes <= BYTES_MAX) return;
-      this.#clients.delete(name);
+    while (this.#clients.size > CLIENTS_MAX || this.#bytes > BYTES_MAX) {
+      const [name, client] = this.#clients.shift();
       this.#bytes -= FRAME_BYTES + name.length;
       for (const reply of client.replies.values()) this.#bytes -= bytesOf(reply);
       this.#forgotten = client.at;
@@ -125,11 +116,7 @@ export class KeptReplies {
    */
   encode(): Uint8Array {
     const writer = new ByteWriter(this.#bytes + 64).varint(this.#forgotten);
-    writer.varint(this.#clients.size);
-    for (const { at, replies } of this.#clients.values()) {
-      writer.varint(at);
-      writeReplies(writer, [...replies.values()]);
-    }
+    this.#clients.writeTo(writer);
     return writer.view();
   }
 
@@ -150,15 +137,8 @@ export class KeptReplies {
 
   #add(index: Index, reply: KeptReply): void {
     const { client: name, number, received } = reply.key;
-    let client = this.#clients.get(name);
-    if (client === undefined) {
-      client = { at: index, received: 0, replies: new Map() };
-      this.#bytes += FRAME_BYTES + name.length;
-    }
-    // Reinsert the client, to keep the map ordered by last write.
-    this.#clients.delete(name);
-    this.#clients.set(name, client);
-    client.at = index;
+    if (!this.#clients.has(name)) this.#bytes += FRAME_BYTES + name.length;
+    const client = this.#clients.touch(name, index);
     const before = client.replies.get(number);
     if (before !== undefined) this.#bytes -= bytesOf(before);
     client.replies.set(number, reply);
@@ -181,29 +161,6 @@ export class KeptReplies {
 export function keep(key: RequestKey, results: Uint8Array | null): KeptReply {
   const isKept = results !== null && results.length <= REPLY_BYTES_MAX;
   return { key, results: isKept ? new Uint8Array(results) : null };
-}
-
-/**
- * Appends the number of replies, then each reply's key. A key is followed by the byte 1 and the
- * length-prefixed results, or by the byte 0 if the results were not stored.
- */
-export function writeReplies(writer: ByteWriter, replies: readonly KeptReply[]): void {
-  writer.varint(replies.length);
-  for (const { key, results } of replies) {
-    writeKey(writer, key);
-    if (results === null) writer.u8(0);
-    else writer.u8(1).blob(results);
-  }
-}
-
-/** Reads the output of `writeReplies`. */
-export function readReplies(reader: ByteReader): readonly KeptReply[] {
-  const replies: KeptReply[] = [];
-  for (let left = reader.varint(); left > 0 && !reader.failed; left--) {
-    const key = readKey(reader);
-    replies.push({ key, results: reader.u8() === 0 ? null : new Uint8Array(reader.blob()) });
-  }
-  return replies;
 }
 
 /**
@@ -232,7 +189,7 @@ export function repeated(
  * reply for a later part therefore proves that this part ran. If that reply is empty, the
  * transaction was rolled back.
  */
-function foundLater({ since, number }: RequestKey, { replies }: Client): QuorliteError | null {
+function foundLater({ since, number }: RequestKey, { replies }: ReplyClient): QuorliteError | null {
   if (since !== ALONE) return null;
   const later = [...replies.values()].find(({ key }) => key.number > number);
   if (later === undefined) return null;
