@@ -4,6 +4,7 @@ import { decodeError } from '../../base/pure/error-table.ts';
 import type { Address, GroupId, Incarnation, NodeId } from '../../base/pure/ids.ts';
 import { waitUntil } from '../../base/pure/polling.ts';
 import { VERSION } from '../../base/pure/version.ts';
+import { memoryShare } from '../../base/system/memory.ts';
 import { databaseLimits } from '../../base/system/open-files.ts';
 import { SystemClock } from '../../base/system/system.ts';
 import { NodeBlobs } from '../../database/blobs/node-blobs.ts';
@@ -157,6 +158,7 @@ export class DatabaseNode {
     const leastFormat = (): number => opened().host.leastFormat;
     const common = { logger, writeTimeoutMs, sql, sqlite, pool, clock, leastFormat };
     const node = await openHost({
+      bookkeepingBytesMax: memoryShare('bookkeeping'),
       ...options,
       initialData: initialFile && {
         isOptional: initialFile.isOptional,

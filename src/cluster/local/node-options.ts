@@ -113,6 +113,8 @@ export interface NodeOptions extends Participation {
   readonly awaitsCommitMs?: number;
   /** Beyond this many databases in memory, they sleep sooner. Default: by memory and open files. */
   readonly awakeMax?: number;
+  /** See `NodeHostOptions.bookkeepingBytesMax`. Default: by memory. */
+  readonly bookkeepingBytesMax?: number;
   /** See `NodeHostOptions.beatGroupsMin`. */
   readonly beatGroupsMin?: number;
   /** The log size that triggers compaction. */

@@ -92,6 +92,11 @@ export class Sequence {
     return this.#tip;
   }
 
+  /** The memory of the recent digests. */
+  get memoryBytes(): number {
+    return this.#recent.memoryBytes;
+  }
+
   get hasUncommitted(): boolean {
     return this.#own.length > 0;
   }
@@ -240,6 +245,10 @@ class RecentDigests {
   readonly #indexes: number[] = [];
   #digests = Buffer.alloc(FIRST_BYTES);
   #next = 0;
+
+  get memoryBytes(): number {
+    return this.#digests.length + Float64Array.BYTES_PER_ELEMENT * this.#indexes.length;
+  }
 
   /** Records the state digest as of log entry `index`. Indexes must be added in rising order. */
   add(index: Index, digest: string): void {

@@ -109,8 +109,11 @@ export interface HowToStart {
   readonly trailingBytes?: number;
   /** See `NodeHostOptions.awakeMax`. */
   readonly awakeMax?: number;
+  readonly bookkeepingBytesMax?: number;
   readonly openMax?: number;
 }
+
+type LimitName = 'awakeMax' | 'bookkeepingBytesMax' | 'openMax';
 
 /** The default options of a test node. */
 export const PLAIN_OPTIONS: Omit<NodeHostOptions, 'id' | 'incarnation' | 'clientAddress'> = {
@@ -181,15 +184,16 @@ export class TestNode {
       incarnation,
       founders: plan.founders,
     });
-    const { awakeMax, openMax } = options;
-    this.host = this.#makeHost(plan, { role, trailingBytes, awakeMax, openMax });
+    const { awakeMax, bookkeepingBytesMax, openMax } = options;
+    const limits = { awakeMax, bookkeepingBytesMax, openMax };
+    this.host = this.#makeHost(plan, { role, trailingBytes, ...limits });
     void this.transport.start(this.host);
     this.host.start(address);
   }
 
   #makeHost(
     plan: JoinPlan,
-    options: Pick<NodeHostOptions, 'role' | 'trailingBytes' | 'awakeMax' | 'openMax'>,
+    options: Pick<NodeHostOptions, 'role' | 'trailingBytes' | LimitName>,
   ): NodeHost {
     const { directory, journal } = this.storage;
     const { node: id, incarnation, cluster: known } = directory;

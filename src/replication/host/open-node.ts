@@ -82,9 +82,10 @@ export interface OpenNodeOptions extends Participation, Pick<NodeHostOptions, 's
   readonly electionTimeoutMs: number;
   readonly heartbeatIntervalMs: number;
   readonly sleepAfterMs: number;
-  /** See `NodeHostOptions` for these four. */
+  /** See `NodeHostOptions` for these five. */
   readonly awaitsCommitMs?: number | undefined;
   readonly awakeMax?: number | undefined;
+  readonly bookkeepingBytesMax?: number | undefined;
   readonly openMax?: number | undefined;
   readonly beatGroupsMin?: number | undefined;
   readonly compactBytes: number;

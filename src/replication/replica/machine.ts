@@ -23,6 +23,9 @@ export interface Machine {
   /** The size of the state. Default: unknown. */
   readonly bytes?: number;
 
+  /** Memory that grows with the commands, such as replies, and that only `close` frees. */
+  readonly bookkeepingBytes?: number;
+
   /** Whether the newest entry is in the middle of a transaction. `finish` then discards that. */
   readonly hasUnfinished?: boolean;
 

@@ -346,6 +346,34 @@ test('a group with a resident writer stays awake from its first commit', () => {
   assert.deepEqual(commitAfter(cluster, [0, 80, 95]), [false, false, true]);
 });
 
+test('the least used of the large groups sleep while all have too much bookkeeping', () => {
+  const cluster = new TestCluster();
+  const { members } = cluster.leaderOf(CLUSTER_GROUP).replica(CLUSTER_GROUP).raft.config;
+  const sizes = new Map([10, 400, 400, 400].map((bytes, at) => [SECOND + at, bytes]));
+  for (const id of ['a', 'b', 'c']) {
+    const { disk } = cluster.node(id);
+    cluster.node(id).stop();
+    const node = cluster.start(
+      id,
+      { join: [], bootstrapExpect: 0, bookkeepingBytesMax: 900 },
+      disk,
+    );
+    for (const [group, bookkeepingBytes] of sizes) {
+      Object.assign(node.machine(group), { bookkeepingBytes, hasResidentWriter: true });
+      node.open(group, members, false);
+    }
+  }
+  cluster.leaderOf(CLUSTER_GROUP);
+  for (const group of sizes.keys()) {
+    cluster.node('b').host.groups.wake(group);
+    cluster.leaderOf(group).count(group, 'x');
+    cluster.clock.advance(100);
+  }
+  cluster.clock.advance(10 * SLEEP_AFTER_MS);
+  for (const { host } of cluster.all())
+    assert.deepEqual(new Set(host.groups.awakeIds), new Set([SECOND, SECOND + 2, SECOND + 3]));
+});
+
 test('a group does not wait for commits while another member has too many groups awake', () => {
   const cluster = withSecond();
   const { disk } = cluster.node('c');

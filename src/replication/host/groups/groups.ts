@@ -26,7 +26,7 @@ import {
   settledMembersOf,
   unappliedIn,
 } from './hosted-group.ts';
-import { IdleGroups } from './idle-groups.ts';
+import { type AwakeLimits, IdleGroups } from './idle-groups.ts';
 import { LateMachine, type OpenMachine } from './late-machine.ts';
 import { Repairs } from './repairs.ts';
 import { endOf, logOf } from './sleep.ts';
@@ -38,7 +38,10 @@ import { WitnessMachine } from './witness-machine.ts';
 
 /** The node services that `Groups` uses. */
 export interface GroupsPort
-  extends SleepTimes, Pick<WakeQueuePort, 'clock' | 'scope' | 'openMax' | 'isPresent'> {
+  extends
+    SleepTimes,
+    AwakeLimits,
+    Pick<WakeQueuePort, 'clock' | 'scope' | 'openMax' | 'isPresent'> {
   readonly calls: Calls;
   /** The unique id of this node's data directory. */
   readonly incarnation: Incarnation;
@@ -49,8 +52,6 @@ export interface GroupsPort
   readonly channel: GroupId;
   /** Set if this node is a witness, which stores logs but no databases. */
   readonly handoff: NodePorts['handoff'];
-  /** Beyond this many groups in memory, the least used sleep sooner. */
-  readonly awakeMax: number;
   /** Returns a group's log as read from disk at startup, or null if the group had no log. */
   restored(group: GroupId): RestoredGroup | null;
   /** Writes the first log entry of a new replication group to disk. */

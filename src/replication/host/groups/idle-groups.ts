@@ -7,6 +7,13 @@ import type { Calls } from '../../peer/calls.ts';
 import type { Config } from '../../raft/config.ts';
 import type { Position } from '../../raft/entry.ts';
 import type { Replica } from '../../replica/replica.ts';
+import {
+  type BookkeepingUse,
+  bookkeepingUseOf,
+  enoughToFree,
+  exceedsShare,
+  WITHIN_LIMIT,
+} from './bookkeeping.ts';
 import { type HostedGroup, type HostedGroups, isBehind, isLeaderless } from './hosted-group.ts';
 import type { LateMachine } from './late-machine.ts';
 import { endOf, SleepAgreement, type Sleeping, sleepPosition } from './sleep.ts';
@@ -25,21 +32,27 @@ const SETTLE_MS = 1000;
  */
 const KEPT_UP_PER_LOOK = 128;
 
-/** While too many groups are in memory, one may sleep after this long without a request. */
+/** Beyond `AwakeLimits`, a group may sleep after this long without a request. */
 const CROWDED_IDLE_MS = 1000;
 
 /** For how many groups without a leader one periodic check calls the voters. */
 const CALLED_PER_LOOK = 64;
 
+/** How much may stay in memory, before the least used groups sleep sooner. */
+export interface AwakeLimits {
+  /** The number of groups. */
+  readonly awakeMax: number;
+  /** The sum of their `Machine.bookkeepingBytes`. */
+  readonly bookkeepingBytesMax: number;
+}
+
 /** What `IdleGroups` needs from the owner of the groups. */
-export interface IdleGroupsPort extends SleepTimes {
+export interface IdleGroupsPort extends SleepTimes, AwakeLimits {
   readonly clock: Clock;
   readonly scope: Scope;
   readonly calls: Calls;
   /** A group that is always open, on which the nodes agree to unload other groups. */
   readonly channel: GroupId;
-  /** Beyond this many groups in memory, the least used sleep sooner. */
-  readonly awakeMax: number;
   /** Returns the nodes without which the group may sleep. */
   excusedOf(hosted: HostedGroup): readonly NodeId[];
   hasCrowdedMember(hosted: HostedGroup): boolean;
@@ -61,6 +74,8 @@ export class IdleGroups {
   /** When a group may be offered again that another member has refused to unload. */
   readonly #offerAt = new WeakMap<Replica, number>();
   readonly #nextLook: Alarm;
+  /** As of the last periodic check. */
+  #bookkeeping: BookkeepingUse = WITHIN_LIMIT;
 
   constructor(groups: HostedGroups, port: IdleGroupsPort) {
     this.#groups = groups;
@@ -86,6 +101,7 @@ export class IdleGroups {
   #look(): void {
     const awake = [...this.#groups.awake].filter((one) => one.stage === 'awake' && !one.staysAwake);
     if (awake.length > 0) this.#lookSoon();
+    this.#bookkeeping = bookkeepingUseOf([...this.#groups.awake], this.#port.bookkeepingBytesMax);
     this.#callForLeaders(awake);
     const due = this.#dueOf(awake);
     const stepMs = CHECK_INTERVAL_MS / Math.max(due.length, KEPT_UP_PER_LOOK);
@@ -98,6 +114,11 @@ export class IdleGroups {
     return Math.max(0, this.#groups.awake.size - this.#port.awakeMax);
   }
 
+  /** Whether this node is beyond a limit, and the group's sleep would help. */
+  #isInTheWay(hosted: HostedGroup): boolean {
+    return this.#excess > 0 || exceedsShare(hosted, this.#bookkeeping);
+  }
+
   #dueOf(awake: readonly HostedGroup[]): readonly HostedGroup[] {
     const offered = awake.filter((one) => this.#mayOffer(one));
     const idle = offered.filter((one) => this.#isIdle(one));
@@ -106,7 +127,8 @@ export class IdleGroups {
         Number(a.awaitsCommit) - Number(b.awaitsCommit) || b.idleMs - a.idleMs,
     );
     const usual = [...awake.filter(isBehind), ...idle].slice(0, KEPT_UP_PER_LOOK);
-    return [...new Set([...leastUsed.slice(0, this.#excess), ...usual])];
+    const largest = enoughToFree(leastUsed, this.#bookkeeping);
+    return [...new Set([...leastUsed.slice(0, this.#excess), ...largest, ...usual])];
   }
 
   /** The voters may have restarted, or missed the first call. Waiting clients come first. */
@@ -132,9 +154,9 @@ export class IdleGroups {
     return !awaitsCommit || this.#port.hasCrowdedMember(hosted);
   }
 
-  #isUnused({ usage, staysAwake }: HostedGroup): boolean {
-    const idleMs = Math.min(this.#port.sleepAfterMs, this.#excess > 0 ? CROWDED_IDLE_MS : Infinity);
-    return !staysAwake && usage.idleMs >= idleMs;
+  #isUnused(hosted: HostedGroup): boolean {
+    const soonerMs = this.#isInTheWay(hosted) ? CROWDED_IDLE_MS : Infinity;
+    return !hosted.staysAwake && hosted.usage.idleMs >= Math.min(this.#port.sleepAfterMs, soonerMs);
   }
 
   /**
@@ -143,10 +165,12 @@ export class IdleGroups {
    */
   #mayOffer(hosted: HostedGroup): boolean {
     if (hosted.isOffered || !this.#isUnused(hosted)) return false;
-    if (this.#excess === 0 && !this.#isIdle(hosted)) return false;
+    if (!this.#isInTheWay(hosted) && !this.#isIdle(hosted)) return false;
     if (isLeaderless(hosted))
       return (
-        this.#excess > 0 && !this.#port.isInRepair(hosted) && this.#sleepPosition(hosted) !== null
+        this.#isInTheWay(hosted) &&
+        !this.#port.isInRepair(hosted) &&
+        this.#sleepPosition(hosted) !== null
       );
     const replica = hosted.open?.group.replica;
     if (replica?.isReady !== true) return false;
