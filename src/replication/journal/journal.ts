@@ -61,6 +61,7 @@ export class Journal {
   readonly #options: JournalOptions;
   readonly #ledger: Ledger;
   readonly #meta: MetaFile;
+  readonly #reserve: OpenedJournal['reserve'];
   readonly #spares: Spares;
   readonly #retirement: Retirement;
   readonly #policy: SyncPolicy;
@@ -91,6 +92,7 @@ export class Journal {
     this.#ledger = opened.ledger;
     this.logMemory = opened.logMemory;
     this.#meta = opened.meta;
+    this.#reserve = opened.reserve;
     this.#spares = opened.spares;
     this.#end = opened.end;
     this.#policy = new SyncPolicy(options.sync, options);
@@ -223,6 +225,7 @@ export class Journal {
     this.#spares.stop();
     this.#retirement.stop();
     this.#end.active.file.close();
+    this.#reserve.close();
     this.#meta.close();
   }
 

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 
 import type { MemoryDisk } from '../../base/disk/memory-disk.ts';
 import { must } from '../../base/pure/assert.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Entry } from '../raft/entry.ts';
 import { Log } from '../raft/log.ts';
 import { discardEntries, openLog } from '../raft/stored-entries.ts';
@@ -99,6 +100,31 @@ test('a node stops if a file of its log has changed', () => {
   for (const path of spoolFiles(disk)) disk.open(path, 'existing').write(Uint8Array.of(0), 9);
   assert.throws(() => log.entries(0, 1), /its bytes have changed/);
   assert.equal(fatal.length, 1);
+});
+
+test('a log reads its files while all other descriptors are in use', (t) => {
+  const { disk, journal, fatal } = open();
+  const entries = largeEntries(6);
+  let freeDescriptors = 100;
+  const openFile = disk.open.bind(disk);
+  t.mock.method(disk, 'open', (...given: Parameters<typeof openFile>) => {
+    const cause = Object.assign(new Error('too many open files'), { code: 'EMFILE' });
+    if (freeDescriptors === 0) throw new QuorliteError('disk', 'Cannot open', { cause });
+    const file = openFile(...given);
+    const close = file.close.bind(file);
+    freeDescriptors--;
+    t.mock.method(file, 'close', () => {
+      freeDescriptors++;
+      close();
+    });
+    return file;
+  });
+  const log = new Log(START, entries, journal.logMemory);
+  freeDescriptors = 0;
+  assert.deepEqual(log.entries(0, 6), entries);
+  assert.deepEqual([fatal, freeDescriptors], [[], 0]);
+  journal.close();
+  assert.equal(freeDescriptors, 1);
 });
 
 test('all logs share one limit, during a start and afterwards', () => {

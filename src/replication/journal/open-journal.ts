@@ -1,3 +1,4 @@
+import { ReserveDescriptor } from '../../base/disk/reserve-descriptor.ts';
 import { assert } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
@@ -32,6 +33,8 @@ export interface OpenedJournal {
   readonly groups: Map<GroupId, RecoveredGroup>;
   readonly report: RecoveryReport;
   readonly logMemory: LogMemory;
+  /** Lets `logMemory` read its files while connections have all other descriptors. */
+  readonly reserve: ReserveDescriptor;
 }
 
 /**
@@ -47,6 +50,7 @@ export function openJournal(options: JournalOptions): OpenedJournal {
   );
   disk.makeDirectory(directory);
   const meta = openMeta(options);
+  const reserve = new ReserveDescriptor(disk, options.metaPath);
   try {
     // A killed process may have left directory entries that are not durable yet.
     disk.syncDirectory(directory);
@@ -56,7 +60,7 @@ export function openJournal(options: JournalOptions): OpenedJournal {
     const newSegment = resumed?.segment.header.seq ?? nextSegment(files);
     const durableHint = resumed?.lastSeq ?? meta.meta.durableSeq;
     const { used } = files;
-    const logMemory = makeLogMemory(options);
+    const logMemory = makeLogMemory(options, reserve);
     const recovered = recover({
       disk,
       directory,
@@ -71,8 +75,9 @@ export function openJournal(options: JournalOptions): OpenedJournal {
     const started = startWriting(options, parts);
     const report = reportOf(options, parts);
     const { ledger } = recovered.replay;
-    return { ...started, ledger, meta, groups: conclusion.groups, report, logMemory };
+    return { ...started, ledger, meta, groups: conclusion.groups, report, logMemory, reserve };
   } catch (error) {
+    reserve.close();
     meta.close();
     throw error;
   }
