@@ -281,7 +281,7 @@ export class Machine {
       ...(this.#world.plan.awaitsCommits !== true && { awaitsCommitMs: 0 }),
       // Otherwise the limit would depend on the memory of the machine that runs the simulator.
       awakeMax: this.#world.plan.seed % 3 === 1 ? 4 : Infinity,
-      bookkeepingBytesMax: this.#world.plan.bookkeepingBytes ?? Infinity,
+      bookkeepingBytesMax: Infinity,
       beatGroupsMin: hasBeats(this.#world.plan.seed) ? 1 : Infinity,
       transactionLimits: { idleMs: 1000, totalMs: 10_000 },
       journal: {

@@ -178,8 +178,6 @@ export interface Plan {
   readonly hasLargeCommits?: true;
   /** The bytes that each node has for all logs, and for all recent pages. Default: plenty. */
   readonly memory?: Readonly<Record<'logs' | 'pages', number>>;
-  /** The bytes that each node has for all replies and digests. Default: no limit. */
-  readonly bookkeepingBytes?: number;
   /** Gives the volume clients of the proxy, which holds answers with or without `--gate`. */
   readonly proxy?: 'hold' | 'gate';
   /** The volume's setting, unless that is `strict`. */

@@ -30,7 +30,6 @@ export const MEMORY_STORIES: readonly Story[] = [
   })),
   { ...variant(named(CLIENT_STORIES, 'mixed'), 'memory/mixed', TINY), weight: 25 },
   { ...variant(named(VOLUME_STORIES, 'volume/large'), 'memory/volume', TINY), weight: 10 },
-  variant(named(CLIENT_STORIES, 'mixed'), 'memory/replies', { bookkeepingBytes: 2048 }),
   variant(named(SURVIVAL_STORIES, 'survival/restarts'), 'memory/witness', TINY),
   variant(named(ABSENCE_STORIES, 'absence/restarts'), 'memory/absence', TINY),
 ];

@@ -65,7 +65,7 @@ const SHARES: Readonly<Record<Share, readonly [divisor: number, max: number]>> =
   rebuilds: [512 * MIB, 4],
   /** The databases in memory. `open-files.ts` may lower it. */
   awake: [2 * MIB, 1000],
-  /** Their replies for retries, and their recent digests. With more, the largest sleep sooner. */
+  /** Their replies for retries, and their recent digests. With more, large ones sleep sooner. */
   bookkeeping: [8, Infinity],
   /** SQLite's heap on the main thread, on a worker thread, and for a file that is being loaded. */
   mainHeap: [8, 128 * MIB],

@@ -6,6 +6,7 @@ import type { Machine } from '../../replica/machine.ts';
 import { TOPIC } from '../../replica/topics.ts';
 import { SECOND, SLEEP_AFTER_MS, TestCluster, type TestNode } from '../cluster.suite.ts';
 import { CLUSTER_GROUP } from '../node-ports.ts';
+import { LARGE_BOOKKEEPING_BYTES } from './bookkeeping.ts';
 
 /**
  * Starts three nodes, opens the replication group `SECOND` on each, and writes to it once. The
@@ -346,33 +347,28 @@ test('a group with a resident writer stays awake from its first commit', () => {
   assert.deepEqual(commitAfter(cluster, [0, 80, 95]), [false, false, true]);
 });
 
-test('the least used of the large groups sleep while all have too much bookkeeping', () => {
-  const cluster = new TestCluster();
-  const { members } = cluster.leaderOf(CLUSTER_GROUP).replica(CLUSTER_GROUP).raft.config;
-  const sizes = new Map([10, 400, 400, 400].map((bytes, at) => [SECOND + at, bytes]));
-  for (const id of ['a', 'b', 'c']) {
-    const { disk } = cluster.node(id);
-    cluster.node(id).stop();
-    const node = cluster.start(
-      id,
-      { join: [], bootstrapExpect: 0, bookkeepingBytesMax: 900 },
-      disk,
-    );
-    for (const [group, bookkeepingBytes] of sizes) {
-      Object.assign(node.machine(group), { bookkeepingBytes, hasResidentWriter: true });
-      node.open(group, members, false);
-    }
-  }
-  cluster.leaderOf(CLUSTER_GROUP);
-  for (const group of sizes.keys()) {
-    cluster.node('b').host.groups.wake(group);
-    cluster.leaderOf(group).count(group, 'x');
-    cluster.clock.advance(100);
-  }
-  cluster.clock.advance(10 * SLEEP_AFTER_MS);
-  for (const { host } of cluster.all())
-    assert.deepEqual(new Set(host.groups.awakeIds), new Set([SECOND, SECOND + 2, SECOND + 3]));
-});
+for (const [which, limited] of [
+  ['its leader', 'b'],
+  ['a follower', 'c'],
+] as const) {
+  test(`a large group does not wait for commits while ${which} has too much bookkeeping`, () => {
+    const cluster = withSecond();
+    const { disk } = cluster.node(limited);
+    cluster.node(limited).stop();
+    const settings = { join: [], bootstrapExpect: 0, bookkeepingBytesMax: 100 };
+    cluster.start(limited, settings, disk).open(SECOND, [], false);
+    cluster.clock.advance(30 * SLEEP_AFTER_MS);
+    const setBytes = (bookkeepingBytes: number): void => {
+      for (const node of cluster.all())
+        Object.assign(node.machine(SECOND), { bookkeepingBytes, hasResidentWriter: true });
+    };
+    setBytes(LARGE_BOOKKEEPING_BYTES - 1);
+    assert.deepEqual(commitAfter(cluster, [0, 30]), [true, false]);
+    assert.equal(cluster.leaderOf(SECOND), cluster.node('b'));
+    setBytes(LARGE_BOOKKEEPING_BYTES);
+    assert.deepEqual(commitAfter(cluster, [0, 30]), [false, true]);
+  });
+}
 
 test('a group does not wait for commits while another member has too many groups awake', () => {
   const cluster = withSecond();

@@ -17,6 +17,7 @@ import type { TeamNodes } from '../membership/team-steps.ts';
 import type { NodePorts, RestoredGroup } from '../node-ports.ts';
 import type { Group } from './group.ts';
 import {
+  type AwakeLimits,
   durableAfterClose,
   type GroupPlan,
   hasReturned,
@@ -26,7 +27,7 @@ import {
   settledMembersOf,
   unappliedIn,
 } from './hosted-group.ts';
-import { type AwakeLimits, IdleGroups } from './idle-groups.ts';
+import { IdleGroups } from './idle-groups.ts';
 import { LateMachine, type OpenMachine } from './late-machine.ts';
 import { Repairs } from './repairs.ts';
 import { endOf, logOf } from './sleep.ts';

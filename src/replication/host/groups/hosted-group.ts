@@ -12,6 +12,14 @@ import type { LateMachine } from './late-machine.ts';
 import { endOf, hasCommands } from './sleep.ts';
 import type { Usage } from './usage.ts';
 
+/** How much may stay in memory, before groups sleep sooner. */
+export interface AwakeLimits {
+  /** The number of groups. */
+  readonly awakeMax: number;
+  /** The sum of their `Machine.bookkeepingBytes`. */
+  readonly bookkeepingBytesMax: number;
+}
+
 /** The settings with which a group is registered. */
 export interface GroupPlan {
   readonly group: GroupId;

@@ -7,14 +7,14 @@ import type { Calls } from '../../peer/calls.ts';
 import type { Config } from '../../raft/config.ts';
 import type { Position } from '../../raft/entry.ts';
 import type { Replica } from '../../replica/replica.ts';
+import { hasLargeBookkeeping, hasTooMuchBookkeeping } from './bookkeeping.ts';
 import {
-  type BookkeepingUse,
-  bookkeepingUseOf,
-  enoughToFree,
-  exceedsShare,
-  WITHIN_LIMIT,
-} from './bookkeeping.ts';
-import { type HostedGroup, type HostedGroups, isBehind, isLeaderless } from './hosted-group.ts';
+  type AwakeLimits,
+  type HostedGroup,
+  type HostedGroups,
+  isBehind,
+  isLeaderless,
+} from './hosted-group.ts';
 import type { LateMachine } from './late-machine.ts';
 import { endOf, SleepAgreement, type Sleeping, sleepPosition } from './sleep.ts';
 import type { SleepTimes } from './usage.ts';
@@ -32,19 +32,11 @@ const SETTLE_MS = 1000;
  */
 const KEPT_UP_PER_LOOK = 128;
 
-/** Beyond `AwakeLimits`, a group may sleep after this long without a request. */
+/** While too many groups are in memory, one may sleep after this long without a request. */
 const CROWDED_IDLE_MS = 1000;
 
 /** For how many groups without a leader one periodic check calls the voters. */
 const CALLED_PER_LOOK = 64;
-
-/** How much may stay in memory, before the least used groups sleep sooner. */
-export interface AwakeLimits {
-  /** The number of groups. */
-  readonly awakeMax: number;
-  /** The sum of their `Machine.bookkeepingBytes`. */
-  readonly bookkeepingBytesMax: number;
-}
 
 /** What `IdleGroups` needs from the owner of the groups. */
 export interface IdleGroupsPort extends SleepTimes, AwakeLimits {
@@ -55,6 +47,7 @@ export interface IdleGroupsPort extends SleepTimes, AwakeLimits {
   readonly channel: GroupId;
   /** Returns the nodes without which the group may sleep. */
   excusedOf(hosted: HostedGroup): readonly NodeId[];
+  /** Whether another member is beyond one of its `AwakeLimits`, and this group's sleep helps. */
   hasCrowdedMember(hosted: HostedGroup): boolean;
   /** Whether the group is kept in memory for a repair. */
   isInRepair(hosted: HostedGroup): boolean;
@@ -75,7 +68,7 @@ export class IdleGroups {
   readonly #offerAt = new WeakMap<Replica, number>();
   readonly #nextLook: Alarm;
   /** As of the last periodic check. */
-  #bookkeeping: BookkeepingUse = WITHIN_LIMIT;
+  #hasTooMuchBookkeeping = false;
 
   constructor(groups: HostedGroups, port: IdleGroupsPort) {
     this.#groups = groups;
@@ -101,7 +94,8 @@ export class IdleGroups {
   #look(): void {
     const awake = [...this.#groups.awake].filter((one) => one.stage === 'awake' && !one.staysAwake);
     if (awake.length > 0) this.#lookSoon();
-    this.#bookkeeping = bookkeepingUseOf([...this.#groups.awake], this.#port.bookkeepingBytesMax);
+    const { bookkeepingBytesMax } = this.#port;
+    this.#hasTooMuchBookkeeping = hasTooMuchBookkeeping(this.#groups.awake, bookkeepingBytesMax);
     this.#callForLeaders(awake);
     const due = this.#dueOf(awake);
     const stepMs = CHECK_INTERVAL_MS / Math.max(due.length, KEPT_UP_PER_LOOK);
@@ -114,11 +108,6 @@ export class IdleGroups {
     return Math.max(0, this.#groups.awake.size - this.#port.awakeMax);
   }
 
-  /** Whether this node is beyond a limit, and the group's sleep would help. */
-  #isInTheWay(hosted: HostedGroup): boolean {
-    return this.#excess > 0 || exceedsShare(hosted, this.#bookkeeping);
-  }
-
   #dueOf(awake: readonly HostedGroup[]): readonly HostedGroup[] {
     const offered = awake.filter((one) => this.#mayOffer(one));
     const idle = offered.filter((one) => this.#isIdle(one));
@@ -127,8 +116,7 @@ export class IdleGroups {
         Number(a.awaitsCommit) - Number(b.awaitsCommit) || b.idleMs - a.idleMs,
     );
     const usual = [...awake.filter(isBehind), ...idle].slice(0, KEPT_UP_PER_LOOK);
-    const largest = enoughToFree(leastUsed, this.#bookkeeping);
-    return [...new Set([...leastUsed.slice(0, this.#excess), ...largest, ...usual])];
+    return [...new Set([...leastUsed.slice(0, this.#excess), ...usual])];
   }
 
   /** The voters may have restarted, or missed the first call. Waiting clients come first. */
@@ -147,16 +135,17 @@ export class IdleGroups {
     if (this.#mayOffer(hosted)) this.#offer(hosted);
   }
 
-  /** Whether the group would sleep even if this node had room for it. */
+  /** Whether the group would sleep even if this node had few groups in memory. */
   #isIdle(hosted: HostedGroup): boolean {
     const { idleMs, awaitsCommit } = hosted.usage;
     if (idleMs < this.#port.sleepAfterMs) return false;
+    if (this.#hasTooMuchBookkeeping && hasLargeBookkeeping(hosted)) return true;
     return !awaitsCommit || this.#port.hasCrowdedMember(hosted);
   }
 
-  #isUnused(hosted: HostedGroup): boolean {
-    const soonerMs = this.#isInTheWay(hosted) ? CROWDED_IDLE_MS : Infinity;
-    return !hosted.staysAwake && hosted.usage.idleMs >= Math.min(this.#port.sleepAfterMs, soonerMs);
+  #isUnused({ usage, staysAwake }: HostedGroup): boolean {
+    const idleMs = Math.min(this.#port.sleepAfterMs, this.#excess > 0 ? CROWDED_IDLE_MS : Infinity);
+    return !staysAwake && usage.idleMs >= idleMs;
   }
 
   /**
@@ -165,12 +154,10 @@ export class IdleGroups {
    */
   #mayOffer(hosted: HostedGroup): boolean {
     if (hosted.isOffered || !this.#isUnused(hosted)) return false;
-    if (!this.#isInTheWay(hosted) && !this.#isIdle(hosted)) return false;
+    if (this.#excess === 0 && !this.#isIdle(hosted)) return false;
     if (isLeaderless(hosted))
       return (
-        this.#isInTheWay(hosted) &&
-        !this.#port.isInRepair(hosted) &&
-        this.#sleepPosition(hosted) !== null
+        this.#excess > 0 && !this.#port.isInRepair(hosted) && this.#sleepPosition(hosted) !== null
       );
     const replica = hosted.open?.group.replica;
     if (replica?.isReady !== true) return false;

@@ -221,10 +221,13 @@ test('the answer to a survey has fixed bytes', () => {
   const answer = { led: 2, ends: [[5, { index: 300, term: 7 }] as const], mark: 4 };
   const bytes = Uint8Array.of(2, 1, 5, 0xac, 2, 7, 4);
   assert.deepEqual(Uint8Array.from(encodeEnds(answer)), bytes);
-  assert.deepEqual(decodeEnds(Uint8Array.of(...bytes, 9)), answer);
+  assert.deepEqual(decodeEnds(Uint8Array.of(...bytes, 8, 9)), answer);
   const crowded = { ...answer, isCrowded: true } as const;
   assert.deepEqual([...encodeEnds(crowded)], [...bytes, 1]);
   assert.deepEqual(decodeEnds(Uint8Array.of(...bytes, 1)), crowded);
+  const both = { ...crowded, hasTooMuchBookkeeping: true } as const;
+  assert.deepEqual([...encodeEnds(both)], [...bytes, 3]);
+  assert.deepEqual(decodeEnds(Uint8Array.of(...bytes, 3)), both);
   assert.equal(decodeEnds(bytes.subarray(0, 5)), null);
 });
 

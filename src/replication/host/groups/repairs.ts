@@ -109,9 +109,9 @@ export class Repairs {
     return silent.length === 0 || this.#isDue(hosted, silent) ? [] : silent;
   }
 
-  /** Whether another member of the group has too many groups in memory. */
+  /** Whether another member of the group is beyond a limit, and this group's sleep helps. */
   hasCrowdedMember(hosted: HostedGroup): boolean {
-    return configOf(hosted)?.members.some(({ id }) => this.#survey.crowded.has(id)) === true;
+    return configOf(hosted)?.members.some(({ id }) => this.#survey.crowds(hosted, id)) === true;
   }
 
   /** Whether the group would be woken again at once. */

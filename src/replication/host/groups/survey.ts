@@ -11,7 +11,9 @@ import type { Calls } from '../../peer/calls.ts';
 import { isUpToDate } from '../../raft/election.ts';
 import type { Position } from '../../raft/entry.ts';
 import { TOPIC } from '../../replica/topics.ts';
+import { hasLargeBookkeeping, hasTooMuchBookkeeping } from './bookkeeping.ts';
 import {
+  type AwakeLimits,
   type HostedGroup,
   type HostedGroups,
   isLagging,
@@ -25,8 +27,9 @@ const ANSWER_MS = 5000;
 /** A node that has not asked for this many closed groups is told of all. */
 const CLOSED_MAX = 20_000;
 
-/** The byte that stands for `Ends.isCrowded`. */
+/** The bits of the byte that ends an answer, unless it would be 0. */
 const CROWDED = 1;
+const TOO_MUCH_BOOKKEEPING = 2;
 
 /** A node's answer to `TOPIC.logEnds`. */
 export interface Ends {
@@ -37,16 +40,18 @@ export interface Ends {
   readonly mark: number;
   /** Set if the node has too many groups in memory. */
   readonly isCrowded?: true;
+  /** Set if those groups have too many replies and digests. */
+  readonly hasTooMuchBookkeeping?: true;
 }
 
+type Crowding = Pick<Ends, 'isCrowded' | 'hasTooMuchBookkeeping'>;
+
 /** What `Survey` needs from the owner of the groups. */
-export interface SurveyPort {
+export interface SurveyPort extends AwakeLimits {
   readonly clock: Clock;
   readonly calls: Calls;
   /** A group that is always open, to which the calls are addressed. */
   readonly channel: GroupId;
-  /** Beyond this many groups in memory, the least used sleep sooner. */
-  readonly awakeMax: number;
   /** Notes the end of a log that this node does not have. Returns false for an unknown group. */
   onElsewhere(group: GroupId, end: Position): boolean;
 }
@@ -61,8 +66,8 @@ export interface Surveyed {
 
 /** Compares the ends of this node's Raft logs with those of the other nodes. */
 export class Survey {
-  /** The nodes that had too many groups in memory when they were last asked. */
-  readonly crowded: Set<NodeId> = new Set();
+  /** Which of its limits each node was beyond when it was last asked. */
+  readonly #crowding = new Map<NodeId, Crowding>();
   readonly #groups: HostedGroups;
   readonly #port: SurveyPort;
   readonly #onLagging: (hosted: HostedGroup) => void;
@@ -92,6 +97,13 @@ export class Survey {
     this.#marks.delete(peer);
   }
 
+  /** Whether the group's sleep would bring another node closer to its limits. */
+  crowds(hosted: HostedGroup, peer: NodeId): boolean {
+    const crowding = this.#crowding.get(peer);
+    if (crowding?.isCrowded === true) return true;
+    return crowding?.hasTooMuchBookkeeping === true && hasLargeBookkeeping(hosted);
+  }
+
   /** Asks `peers`, and raises `goal` of the groups that lag. Then calls `done`. */
   run(peers: readonly NodeId[], done: (surveyed: Surveyed) => void): void {
     const { calls, channel: group } = this.#port;
@@ -104,9 +116,9 @@ export class Survey {
       const body = new ByteWriter(8).varint(known.mark).view();
       calls.call(peer, { group, topic: TOPIC.logEnds, body, timeoutMs: ANSWER_MS }, (result) => {
         const theirs = result.ok ? decodeEnds(result.body) : null;
-        if (theirs?.isCrowded === true) this.crowded.add(peer);
-        else this.crowded.delete(peer);
+        this.#crowding.delete(peer);
         if (theirs !== null) {
+          this.#crowding.set(peer, crowdingOf(bitsOf(theirs)));
           led.set(peer, theirs.led);
           if (this.#compare(theirs)) known.mark = theirs.mark;
         }
@@ -129,7 +141,14 @@ export class Survey {
       if (end !== null && end.index > 0) ends.push([group, end]);
     }
     const led = [...awake].filter(isLedInUse).length;
-    return { led, ends, mark, ...(awake.size > this.#port.awakeMax && { isCrowded: true }) };
+    const { awakeMax, bookkeepingBytesMax } = this.#port;
+    return {
+      led,
+      ends,
+      mark,
+      ...(awake.size > awakeMax && { isCrowded: true }),
+      ...(hasTooMuchBookkeeping(awake, bookkeepingBytesMax) && { hasTooMuchBookkeeping: true }),
+    };
   }
 
   /** Returns false if a group is not known here yet, so that it must be mentioned again. */
@@ -152,11 +171,12 @@ export class Survey {
 }
 
 /** Encodes the answer to `TOPIC.logEnds`. docs/internals/wire.md has the format. */
-export function encodeEnds({ led, ends, mark, isCrowded }: Ends): Uint8Array {
+export function encodeEnds({ led, ends, mark, ...crowding }: Ends): Uint8Array {
+  const bits = bitsOf(crowding);
   const writer = new ByteWriter(8 + 8 * ends.length).varint(led).varint(ends.length);
   for (const [group, { index, term }] of ends) writer.varint(group).varint(index).varint(term);
   writer.varint(mark);
-  if (isCrowded) writer.u8(CROWDED);
+  if (bits !== 0) writer.u8(bits);
   return writer.view();
 }
 
@@ -168,6 +188,18 @@ export function decodeEnds(bytes: Uint8Array): Ends | null {
   for (let left = reader.varint(); left > 0 && !reader.failed; left--)
     ends.push([reader.varint(), { index: reader.varint(), term: reader.varint() }]);
   const mark = reader.varint();
-  const isCrowded = reader.left > 0 && reader.u8() === CROWDED;
-  return reader.failed ? null : { led, ends, mark, ...(isCrowded && { isCrowded }) };
+  const bits = reader.left > 0 ? reader.u8() : 0;
+  return reader.failed ? null : { led, ends, mark, ...crowdingOf(bits) };
+}
+
+function bitsOf(crowding: Crowding): number {
+  const forCount = crowding.isCrowded ? CROWDED : 0;
+  return forCount | (crowding.hasTooMuchBookkeeping ? TOO_MUCH_BOOKKEEPING : 0);
+}
+
+function crowdingOf(bits: number): Crowding {
+  return {
+    ...((bits & CROWDED) !== 0 && { isCrowded: true }),
+    ...((bits & TOO_MUCH_BOOKKEEPING) !== 0 && { hasTooMuchBookkeeping: true }),
+  };
 }
