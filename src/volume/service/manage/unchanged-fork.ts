@@ -5,6 +5,7 @@ import { originalOf } from '../../../cluster/catalog/dropped-volumes.ts';
 import { holdingOf } from '../../../cluster/catalog/holdings.ts';
 import type { DatabaseRecord } from '../../../cluster/catalog/records.ts';
 import { volumeOf } from '../../../cluster/catalog/volume-rules.ts';
+import type { HistoryCut } from '../../../database/history/cuts.ts';
 import { Pace } from '../../../database/history/pace.ts';
 import type { StoredFork } from '../../../sqlite/request/database-settings.ts';
 import type { VolumeParts } from '../../tables/group.ts';
@@ -28,6 +29,7 @@ export async function findUnchangedFork(
   metadata: DatabaseRecord,
 ): Promise<UnchangedFork | null> {
   const { agent, scope } = parts;
+  if (!sparesSpace(parts, metadata)) return null;
   const fork = metadata.settings.attached?.fork;
   const original = originalOf(agent.catalog, metadata);
   if (fork === undefined || original === null || !hasMoment(parts, original, fork)) return null;
@@ -41,8 +43,16 @@ export async function findUnchangedFork(
 }
 
 /**
- * A fork that has outlived the original's window is the last copy of its moment. So is a fork that
- * has rescued an earlier moment, once that has given way.
+ * Whether a backup job's copies must not pile up: on Kubernetes, and with `--keep-free`. Elsewhere,
+ * programs that were written for earlier releases can bring back any volume.
+ */
+function sparesSpace({ node }: ForkParts, metadata: DatabaseRecord): boolean {
+  return metadata.settings.attached?.claim !== undefined || node.history.line.bytes > 0;
+}
+
+/**
+ * A fork that has outlived the original's history is the last copy of its moment. That history
+ * gives way to the line at once, but then so would the undo of a fork of the present.
  */
 function hasMoment(
   { node, agent }: ForkParts,
@@ -51,11 +61,15 @@ function hasMoment(
 ): boolean {
   const { historyMs } = original.settings;
   if (historyMs === 0 || node.clock.isOlder(fork.clockMs, historyMs)) return false;
+  if (!node.history.records(original.id)) return false;
   const { databases, retired } = agent.catalog;
-  const cut = [...node.history.cuts.all.keys()].flatMap(
-    (id) => databases.get(id) ?? retired.get(id) ?? [],
-  );
-  return !fork.isPast || !cut.some((record) => volumeOf(record) === fork.volume);
+  const cuts = [...node.history.cuts.all].flatMap(([id, cut]) => {
+    const record = databases.get(id) ?? retired.get(id);
+    return record !== undefined && volumeOf(record) === fork.volume ? cut : [];
+  });
+  const takesMoment = ({ cause, untilMs }: HistoryCut): boolean =>
+    fork.isPast || (untilMs >= fork.clockMs && cause !== 'space' && cause !== 'undo');
+  return !cuts.some(takesMoment);
 }
 
 async function hasFirstFiles(
