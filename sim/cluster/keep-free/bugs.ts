@@ -31,7 +31,21 @@ export const KEEP_FREE_BUGS: Readonly<Record<string, Bug>> = {
     'freeBytes + releasedBytes + excusedBytes',
     'space.freeBytes',
   ]),
-  'keep-free: a drop does not warn': bugOf('below', [UNDOS, '!history.fitsAboveLine(0)', 'false']),
+  'keep-free: a drop does not warn': bugOf('below', [
+    UNDOS,
+    '!history.fitsAboveLine(copyBytes)',
+    'false',
+  ]),
+  'keep-free: a restore ignores the size of its copy': bugOf('copy', [
+    UNDOS,
+    'fitsAboveLine(copyBytes)',
+    'fitsAboveLine(0)',
+  ]),
+  'keep-free: the last copy of a moment keeps no undo': bugOf('last-copy', [
+    'volume/service/manage/unchanged-fork.ts',
+    '!cuts.some(takesMoment)',
+    'true',
+  ]),
   'keep-free: one short node makes a drop warn': bugOf('below', [
     UNDOS,
     'scope.after(TELL_MS',

@@ -2,15 +2,20 @@
 
 import { QuorliteError } from '../../../src/base/pure/errors.ts';
 import { CopyRoom } from '../../../src/cluster/control/copy-room.ts';
+import { portOf } from '../../../src/node/node-port.ts';
+import { backupOf } from '../../../src/sdk/api/backup.ts';
 import { VolumeSnapshots } from '../../../src/volume/service/snapshots.ts';
 import { unlink, upload } from '../blobs/programs.ts';
 import { intercept } from '../intercept.ts';
-import type { Machine } from '../machine.ts';
+import type { Machine, Running } from '../machine.ts';
 import { AMPLE_BYTES, PHOTOS, SETTLE_MS, SHOP } from '../rescue/scene.ts';
+import { collect } from '../volume/restores.ts';
 import { addRow, KUBELET_MS, LINE_BYTES, type LineScene } from './scene.ts';
 
 /** Less than any one undo has. */
 const STEP_BYTES = 60_000;
+
+const BULK = 'CREATE TABLE bulk AS SELECT zeroblob(1500000)';
 
 /** One disk of three fills step by step. History goes, then a fork's undo, then a larger one. */
 export async function giveWayInOrder(scene: LineScene): Promise<void> {
@@ -64,7 +69,7 @@ export async function failUndrop(scene: LineScene): Promise<void> {
   await scene.run((recording) =>
     recording.withSqlite((open) => {
       const connection = open('a.db');
-      connection.exec('CREATE TABLE bulk AS SELECT zeroblob(1500000)');
+      connection.exec(BULK);
       connection.close();
     }),
   );
@@ -107,6 +112,52 @@ export async function dropForks(scene: LineScene): Promise<void> {
   await dropDuring(scene, 'last', () => scene.drop(SHOP));
   await scene.create(SHOP);
   await scene.undrop(await scene.drop('orphan'));
+}
+
+/** The limit of the history takes the moment of a fork, which is then its last copy. */
+export async function dropLastCopy(scene: LineScene): Promise<void> {
+  await scene.createWith(SHOP, ['photo']);
+  await scene.clone(SHOP, 'safe');
+  const isCut = (machine: Machine): boolean => scene.subjectsOf(machine, 'history-short') !== '';
+  for (let round = 0; round < 3 || !scene.cluster.members.every(isCut); round++) {
+    await scene.change(SHOP, ...PHOTOS.map(upload));
+    await scene.world.sleep(SETTLE_MS);
+  }
+  const { id } = await scene.get('drop', ({ management }) => management.drop('safe', true));
+  scene.expect(id !== null, 'the last copy of a moment keeps no undo');
+}
+
+/** A load and a restore warn if their copy takes all disks below the line, and only then. */
+export async function copyAcrossLine(scene: LineScene): Promise<void> {
+  const { cluster, first, world } = scene;
+  await scene.insist(first, 'create', ({ db }) => db.databases.create('rows'));
+  await scene.insist(first, 'fill', ({ db }) => db.database('rows').execute(BULK));
+  const replacements = [loadAgain, restoreInPlace];
+  for (const roomBytes of [AMPLE_BYTES, STEP_BYTES])
+    for (const replace of replacements) {
+      // Earlier history would give way first.
+      for (const one of cluster.members) scene.leaveAboveLine(one, -LINE_BYTES / 4);
+      await world.sleep(SETTLE_MS);
+      for (const one of cluster.members) scene.leaveAboveLine(one, roomBytes);
+      await scene.demand(first, replace.name, async (running) => {
+        const said = (await replace(running)).join();
+        const warns = said.includes('--keep-free');
+        scene.expect(warns === (roomBytes === STEP_BYTES), `${replace.name} says "${said}"`);
+      });
+    }
+}
+
+async function loadAgain({ db, node }: Running): Promise<readonly string[]> {
+  const { pieces } = await portOf(node, true).database('rows').backup(backupOf({}, 30_000));
+  const file = Buffer.concat(await collect(pieces));
+  const warnings: string[] = [];
+  await db.databases.load('rows', file, { onWarning: (text) => warnings.push(text) });
+  return warnings;
+}
+
+async function restoreInPlace({ db }: Running): Promise<readonly string[]> {
+  const { index } = await db.database('rows').execute('INSERT INTO bulk VALUES (1)');
+  return (await db.databases.restore('rows', { at: index })).warnings ?? [];
 }
 
 /** Three volumes have had one name. One is erased while a node is away, and the others stay. */

@@ -5,7 +5,15 @@ import { Faults } from '../faults.ts';
 import { type Story, variant } from '../story.ts';
 import { setUp } from '../work.ts';
 import { LINE_BYTES, LineScene } from './scene.ts';
-import { dropForks, eraseWhileAway, failUndrop, giveWayInOrder, workBelowLine } from './scripts.ts';
+import {
+  copyAcrossLine,
+  dropLastCopy,
+  dropForks,
+  eraseWhileAway,
+  failUndrop,
+  giveWayInOrder,
+  workBelowLine,
+} from './scripts.ts';
 
 /** Each follows a script. */
 export const KEEP_FREE_STORIES: readonly Story[] = [
@@ -13,6 +21,10 @@ export const KEEP_FREE_STORIES: readonly Story[] = [
   storyOf('keep-free/below', workBelowLine),
   storyOf('keep-free/undrop', failUndrop),
   storyOf('keep-free/forks', dropForks),
+  variant(storyOf('keep-free', dropLastCopy), 'keep-free/last-copy', {
+    historyBytesMax: 3_000_000,
+  }),
+  storyOf('keep-free/copy', copyAcrossLine),
   storyOf('keep-free/erase', eraseWhileAway),
 ];
 

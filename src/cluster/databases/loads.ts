@@ -98,14 +98,14 @@ class Load implements Disposable {
       if (old !== null && !force) keepMetadata(old, 'load');
       const isForced = named !== undefined && (await operations.mustForce(named, force));
       const state = await after(this.#parts, named, isForced);
-      ofUndo = old === null ? [] : warningsOf(name, await undos.reserve(old, 'load'));
+      const bytes = fileBytes(node.uploads.disk, this.#upload.result);
+      ofUndo = old === null ? [] : warningsOf(name, await undos.reserve(old, 'load', bytes));
       const write: WriteCopy = async (path) => {
         await this.#upload.publish(path, newMark(clock, state));
         return state.index;
       };
       const { copies = node.defaultCopies } = this.#options;
       const patch = old === null ? { ...NEW_SETTINGS, ...(copies > 0 && { copies }) } : {};
-      const bytes = fileBytes(node.uploads.disk, this.#upload.result);
       const copy = { like: old?.id ?? null, patch, write, bytes, room, caller: this.#caller };
       return { kind: 'load', old, name, isForced, copy };
     });

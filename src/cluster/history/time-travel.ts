@@ -15,6 +15,7 @@ import {
 import { noData } from '../../database/requests/no-data.ts';
 import { moved } from '../../database/state/failure.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
+import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import { checkNotLost } from '../catalog/lost-periods.ts';
 import { checkName, unknownDatabase } from '../catalog/names.ts';
 import { holdersFirst } from '../catalog/placement/placement.ts';
@@ -227,7 +228,7 @@ export class TimeTravel {
     const rebuilt = await withSource(parts, record, async (source) => {
       this.#checkExists(record, moment, source.end !== null);
       // Now, so that a refusal comes before the work. `check` renews the reservation.
-      if (isInPlace) await this.#reserveUndo(newest, isForced);
+      if (isInPlace) await this.#reserveUndo(newest, isForced, 0);
       return rebuildIn(this.#parts, source, within);
     });
     using pages = rebuilt.pages;
@@ -235,12 +236,13 @@ export class TimeTravel {
     const { point } = rebuilt;
     const to = question.kind === 'fork' ? question.to : name;
     const revived = question.kind === 'restore' && !isInPlace ? (newest ?? undefined) : undefined;
+    const copyBytes = pages.pageCount * PAGE_BYTES;
     let warnings: readonly string[] = [];
     const check = async (old: DatabaseRecord | null): Promise<void> => {
       signal.throwIfAborted();
       if (!isInPlace) operations.keepFree(to);
       else if (old?.lineage !== newest.lineage) throw moved();
-      else warnings = warningsOf(name, await this.#reserveUndo(old, isForced));
+      else warnings = warningsOf(name, await this.#reserveUndo(old, isForced, copyBytes));
       if (revived !== undefined && !this.#isLast(revived)) throw moved();
     };
     const copied = settingsOfFork(model);
@@ -274,9 +276,13 @@ export class TimeTravel {
   }
 
   /** @throws {QuorliteError} unless the undo is reserved, or the restore is forced */
-  async #reserveUndo(record: DatabaseRecord, isForced: boolean): Promise<Reservation> {
+  async #reserveUndo(
+    record: DatabaseRecord,
+    isForced: boolean,
+    copyBytes: number,
+  ): Promise<Reservation> {
     if (!isForced) keepMetadata(record, 'restore');
-    const found = await this.#parts.undos.reserve(record, 'undo');
+    const found = await this.#parts.undos.reserve(record, 'undo', copyBytes);
     if (found.kind === 'reserved') return found;
     const reason = 'reason' in found ? found.reason : 'it keeps no history';
     if (isForced) return { kind: 'refused', reason };

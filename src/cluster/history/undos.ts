@@ -32,11 +32,17 @@ const RESERVE_MS = 10_000;
 /** How long a node may take to say what it has. */
 export const TELL_MS = 1000;
 
-const BELOW_LINE = 'less disk space is free than --keep-free asks for';
+const BELOW_LINE = 'less disk space stays free than --keep-free asks for';
 
-type Question =
-  | { readonly kind: 'reserve'; readonly group: GroupId; readonly undo: Undo['kind'] }
-  | { readonly kind: 'tell'; readonly groups: readonly GroupId[] };
+/** Release 0.7 neither sends nor reads `copyBytes`. */
+interface ReserveQuestion {
+  readonly kind: 'reserve';
+  readonly group: GroupId;
+  readonly undo: Undo['kind'];
+  readonly copyBytes?: number;
+}
+
+type Question = ReserveQuestion | { readonly kind: 'tell'; readonly groups: readonly GroupId[] };
 
 /** Whether an undo will be kept. With `off`, the settings ask for no history. */
 export type Reservation =
@@ -59,23 +65,28 @@ export class Undos {
       if (question.kind === 'reserve') refuseIfSick(parts.node);
       const answer =
         question.kind === 'reserve'
-          ? await this.#reserveHere(question.group, question.undo)
+          ? await this.#reserveHere(question)
           : await this.#standingsHere(question.groups);
       return encodeText(JSON.stringify(answer));
     });
   }
 
-  /** Asks all nodes to keep the last state of a group. Resolves once one will. Never rejects. */
+  /**
+   * Asks all nodes to keep the last state of a group. Resolves once one will. Never rejects.
+   * `copyBytes` is the size of the copy that is about to replace the group.
+   */
   async reserve(
     { id: group, settings, placement }: DatabaseRecord,
     undo: Undo['kind'],
+    copyBytes = 0,
   ): Promise<Reservation> {
     if (settings.historyMs === 0) return { kind: 'off' };
     const { node, clock, scope } = this.#parts;
+    const question = { kind: 'reserve', group, undo, copyBytes } as const;
     const ask = (id: NodeId): Promise<Reservation> =>
       id === node.id
-        ? withTimeout({ clock, timeoutMs: RESERVE_MS }, () => this.#reserveHere(group, undo))
-        : this.#ask(id, { kind: 'reserve', group, undo }, RESERVE_MS);
+        ? withTimeout({ clock, timeoutMs: RESERVE_MS }, () => this.#reserveHere(question))
+        : this.#ask(id, question, RESERVE_MS);
     const all = [node.id, ...this.#peers.others];
     const holders = placement && idsIn(mayHave(placement), node.members);
     const nodes = all.filter((id) => holders?.includes(id) !== false);
@@ -97,7 +108,7 @@ export class Undos {
   async reserveAlsoHere(record: DatabaseRecord): Promise<Reservation> {
     const found = await this.reserve(record, 'undo');
     if (found.kind === 'off') return found;
-    const own = await this.#reserveHere(record.id, 'undo');
+    const own = await this.#reserveHere({ kind: 'reserve', group: record.id, undo: 'undo' });
     return own.kind === 'reserved' && found.kind === 'reserved' ? found : own;
   }
 
@@ -170,7 +181,7 @@ export class Undos {
     return JSON.parse(decodeText(await this.#peers.ask(id, question, { timeoutMs }))) as T;
   }
 
-  async #reserveHere(group: GroupId, kind: Undo['kind']): Promise<Reservation> {
+  async #reserveHere({ group, undo: kind, copyBytes = 0 }: ReserveQuestion): Promise<Reservation> {
     const { history, held, machines } = this.#parts.node;
     if (history.options.bytesMax === 0) return { kind: 'off' };
     await history.learn(group, new Pace(this.#parts.clock, null));
@@ -192,7 +203,7 @@ export class Undos {
       const { placement } = this.#parts.agent.catalog.databases.get(group) ?? {};
       const stays = (placement?.goal ?? placement?.nodes)?.includes(this.#parts.node.incarnation);
       if (stays === false || (stays === true && !database.isVoter)) throw moved();
-      if (!history.fitsAboveLine(0)) return { kind: 'reserved', reason: BELOW_LINE };
+      if (!history.fitsAboveLine(copyBytes)) return { kind: 'reserved', reason: BELOW_LINE };
       return { kind: 'reserved' };
     });
   }
