@@ -7,7 +7,7 @@ import { entriesFrom } from '../journal/harness.suite.ts';
 import { EMPTY_CONFIG } from '../raft/config-codec.ts';
 import type { Index } from '../raft/entry.ts';
 import { Raft } from '../raft/raft.ts';
-import { Compaction, PERSIST_DEFAULT } from './compaction.ts';
+import { Compaction, type CompactionOptions, PERSIST_DEFAULT } from './compaction.ts';
 import { IdleMachine } from './machine.suite.ts';
 import { Measures } from './measures.ts';
 
@@ -43,7 +43,7 @@ class Fixture {
   readonly compaction: Compaction;
   applied = 20;
 
-  constructor(trailingBytes = 0) {
+  constructor(trailingBytes = 0, keeping: Pick<CompactionOptions, 'keepForOthers'> = {}) {
     this.compaction = new Compaction({
       core: this.raft,
       machine: this.machine,
@@ -54,6 +54,7 @@ class Fixture {
       trailingBytes,
       applied: () => this.applied,
       schedule: () => {},
+      ...keeping,
     });
   }
 
@@ -187,6 +188,30 @@ test('tick() starts a checkpoint within a minute of a change', () => {
   fixture.grow(1);
   assert.equal(advance(59), 0);
   assert.equal(advance(1), 1);
+});
+
+test('tick() leaves trailing entries only if nothing else keeps them for other members', () => {
+  const kept: Index[] = [];
+  const keepForOthers = (index: Index, done: (mayCompact: boolean) => void): void => {
+    kept.push(index);
+    done(true);
+  };
+  const firsts = [{}, { keepForOthers }].map((keeping) => {
+    const fixture = new Fixture(5 * ENTRY_BYTES, keeping);
+    fixture.grow(10);
+    fixture.persisted();
+    const bySize = fixture.raft.first;
+    fixture.grow(1);
+    fixture.clock.advance(61_000);
+    fixture.tick();
+    fixture.persisted();
+    return [bySize, fixture.raft.first];
+  });
+  assert.deepEqual(firsts, [
+    [26, 27],
+    [26, 32],
+  ]);
+  assert.deepEqual(kept, [25, 31]);
 });
 
 test('no checkpoint or compaction runs while compaction is paused', () => {

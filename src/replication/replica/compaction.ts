@@ -114,8 +114,16 @@ export class Compaction {
     const unsaved = this.#options.applied() - this.#persisted;
     if (unsaved === 0) this.#unsavedSince = now;
     if (unsaved >= this.#options.persist.entries && this.#persistAt > this.#delayedUntil) {
-      this.compact(this.#options.trailingBytes, () => {});
+      this.compact(this.#periodicTrailingBytes, () => {});
     }
+  }
+
+  /**
+   * A log that is due by time keeps no trailing entries, if `keepForOthers` saves those that are
+   * needed. A rare writer would hold them for weeks, and with them the journal's oldest segments.
+   */
+  get #periodicTrailingBytes(): number {
+    return this.#options.keepForOthers === undefined ? this.#options.trailingBytes : 0;
   }
 
   /** The latest time for the periodic checkpoint. */

@@ -136,12 +136,14 @@ export function makeReplica(parts: ReplicaParts): MadeReplica {
 }
 
 function keepingOf(
-  { group, machine, ports: { missed } }: ReplicaParts,
+  { group, machine, options, ports: { missed } }: ReplicaParts,
   handoff: Handoff | null,
   replica: () => Replica,
 ): Pick<CompactionOptions, 'keepForOthers'> {
   if (handoff !== null)
     return { keepForOthers: (index, done) => handoff.keep(replica(), index, done) };
+  // A read replica never leads, so no member gets entries from it.
+  if (options.role === 'replica') return { keepForOthers: (_index, done) => done(true) };
   if (missed?.isEnabled !== true || group === CLUSTER_GROUP) return {};
   return {
     keepForOthers: (through, done) => {
