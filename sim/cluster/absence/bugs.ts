@@ -42,6 +42,14 @@ export const ABSENCE_BUGS: Readonly<Record<string, Bug>> = {
     story: 'absence/full-disk',
     edits: [[ENTRIES, 'this.#makeRoom([]);', '']],
   },
+  'absence: a log keeps what all members have': {
+    story: 'absence/trailing',
+    edits: [['replication/replica/compaction.ts', 'this.#point(held, 0)', '0']],
+  },
+  'absence: a log drops what an absent member lacks': {
+    story: 'absence/trailing',
+    edits: [['replication/replica/compaction.ts', 'this.#point(held, 0)', 'wanted']],
+  },
   'absence: a database sleeps between its commits': {
     story: 'absence/steady',
     edits: [

@@ -5,6 +5,7 @@
 
 import { FREE_BYTES } from '../../../src/base/disk/free-space.ts';
 import { must } from '../../../src/base/pure/assert.ts';
+import { MAIN } from '../../../src/cluster/catalog/names.ts';
 import { unlink, upload } from '../blobs/programs.ts';
 import type { Machine } from '../machine.ts';
 import { ROWS, type SurvivalScene } from '../survival/scene.ts';
@@ -48,6 +49,23 @@ export const writeFiles: AbsenceStep = (scene) =>
 
 /** Shortens the logs of the databases that never sleep. */
 export const awaitCheckpoints: AbsenceStep = (scene) => scene.pause(CHECKPOINT_MS);
+
+/** Changes the database that never sleeps. */
+export const writeMain: AbsenceStep = async (scene) => {
+  const statements = ['CREATE TABLE IF NOT EXISTS awake (n)', 'INSERT INTO awake VALUES (1)'];
+  await scene.persist('write to main', ({ db }) => db.batch(statements));
+};
+
+/** No node keeps entries of that database, because all have them. */
+export const expectEmptyLogs: AbsenceStep = (scene) => {
+  for (const machine of scene.cluster.members) {
+    const { agent, node } = scene.partsOf(machine);
+    const group = must(agent.named.get(MAIN), () => 'There is no main').record.id;
+    const { logBytes } = must(node.host.groups.replica(group), () => 'main sleeps');
+    if (logBytes > 0)
+      scene.world.violate('absence', `${machine.id} keeps ${logBytes} bytes of log`);
+  }
+};
 
 /** The database of the rows becomes a chain. */
 export const makeChain: AbsenceStep = async (scene) => {

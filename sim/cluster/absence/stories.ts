@@ -13,6 +13,7 @@ import {
   chooseNonVoter,
   comeBack,
   damageKept,
+  expectEmptyLogs,
   expectKept,
   expectNoSnapshot,
   expectNothingKept,
@@ -25,6 +26,7 @@ import {
   restartOthers,
   write,
   writeFiles,
+  writeMain,
   writeSteadily,
 } from './steps.ts';
 
@@ -43,6 +45,7 @@ const SHORT_LOGS: Partial<Plan> = { trailingBytes: 512, compactBytes: 65_536 };
 const MISS_ROWS = [rest, leave, write(ROWS, 2), rest, expectKept];
 const RETURN = [comeBack, expectNoSnapshot];
 const RANDOM = [...MISS_ROWS, anySteps, ...RETURN];
+const CHECKPOINT = [writeMain, awaitCheckpoints];
 const OUTGROW = [write(ROWS, 12), rest, expectNothingKept, comeBack];
 
 /** Stories with random steps, or with a single subject. */
@@ -84,6 +87,19 @@ export const ABSENCE_STORIES: readonly Story[] = [
   storyOf('absence/damage', [...MISS_ROWS, damageKept, comeBack]),
   storyOf('absence/full-disk', [...MISS_ROWS, fillDisks, comeBack]),
   storyOf('absence/removal', [...MISS_ROWS, removeAbsent, expectNothingKept]),
+  // No file fits beside the log, so only the trailing entries spare the standby a snapshot.
+  storyOf(
+    'absence/trailing',
+    [...CHECKPOINT, expectEmptyLogs, leave, ...CHECKPOINT, ...RETURN],
+    (draw) => ({
+      roles: draw.pick([
+        voters(3),
+        ['voter', 'voter', 'witness'],
+        [...voters(3), 'replica'],
+      ] as const),
+      missedBytesMax: 1,
+    }),
+  ),
   storyOf('absence/steady', [rest, leave, writeSteadily, ...RETURN], { awaitsCommits: true }),
 ];
 

@@ -43,7 +43,7 @@ class Fixture {
   readonly compaction: Compaction;
   applied = 20;
 
-  constructor(trailingBytes = 0, keeping: Pick<CompactionOptions, 'keepForOthers'> = {}) {
+  constructor(trailingBytes = 0, others: Pick<CompactionOptions, 'askOthers'> = {}) {
     this.compaction = new Compaction({
       core: this.raft,
       machine: this.machine,
@@ -54,7 +54,7 @@ class Fixture {
       trailingBytes,
       applied: () => this.applied,
       schedule: () => {},
-      ...keeping,
+      ...others,
     });
   }
 
@@ -190,29 +190,23 @@ test('tick() starts a checkpoint within a minute of a change', () => {
   assert.equal(advance(1), 1);
 });
 
-test('tick() leaves trailing entries only if nothing else keeps them for other members', () => {
-  const kept: Index[] = [];
-  const keepForOthers = (index: Index, done: (mayCompact: boolean) => void): void => {
-    kept.push(index);
-    done(true);
-  };
-  const firsts = [{}, { keepForOthers }].map((keeping) => {
-    const fixture = new Fixture(5 * ENTRY_BYTES, keeping);
+for (const [held, first] of [
+  [0, 27],
+  [28, 29],
+  [31, 32],
+] as const) {
+  test(`tick() trims the trailing entries to ${first} if the others have ${held}`, () => {
+    const fixture = new Fixture(5 * ENTRY_BYTES, { askOthers: (_index, done) => done(held) });
     fixture.grow(10);
     fixture.persisted();
-    const bySize = fixture.raft.first;
+    assert.equal(fixture.raft.first, 26, 'a compaction by size keeps them');
     fixture.grow(1);
     fixture.clock.advance(61_000);
     fixture.tick();
     fixture.persisted();
-    return [bySize, fixture.raft.first];
+    assert.equal(fixture.raft.first, first);
   });
-  assert.deepEqual(firsts, [
-    [26, 27],
-    [26, 32],
-  ]);
-  assert.deepEqual(kept, [25, 31]);
-});
+}
 
 test('no checkpoint or compaction runs while compaction is paused', () => {
   const fixture = new Fixture();

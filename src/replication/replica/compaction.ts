@@ -39,6 +39,8 @@ export interface CompactionOptions {
   readonly schedule: () => void;
   /** Saves what other members lack, and tells whether the entries up to `index` may leave. */
   readonly keepForOthers?: (index: Index, done: (mayCompact: boolean) => void) => void;
+  /** Tells up to which index no other member needs the log. That is at most `index`. */
+  readonly askOthers?: (index: Index, done: (held: Index) => void) => void;
   /** Called just before the entries up to `index` leave the log. */
   readonly beforeCompaction?: (index: Index) => void;
 }
@@ -114,16 +116,24 @@ export class Compaction {
     const unsaved = this.#options.applied() - this.#persisted;
     if (unsaved === 0) this.#unsavedSince = now;
     if (unsaved >= this.#options.persist.entries && this.#persistAt > this.#delayedUntil) {
-      this.compact(this.#periodicTrailingBytes, () => {});
+      this.compact(this.#options.trailingBytes, () => this.#trim());
     }
   }
 
   /**
-   * A log that is due by time keeps no trailing entries, if `keepForOthers` saves those that are
-   * needed. A rare writer would hold them for weeks, and with them the journal's oldest segments.
+   * Removes the trailing entries that all members have. A rare writer would keep them for weeks,
+   * and with them the journal's oldest segments.
    */
-  get #periodicTrailingBytes(): number {
-    return this.#options.keepForOthers === undefined ? this.#options.trailingBytes : 0;
+  #trim(): void {
+    const { core, askOthers } = this.#options;
+    const durable = this.#persisted;
+    const wanted = this.#point(durable, 0);
+    if (askOthers === undefined || this.#persisting || this.paused || wanted < core.first) return;
+    this.#persisting = true;
+    askOthers(wanted, (held) => {
+      this.#persisting = false;
+      if (!this.paused) this.#shorten({ durable, point: this.#point(held, 0) });
+    });
   }
 
   /** The latest time for the periodic checkpoint. */

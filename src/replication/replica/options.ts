@@ -41,7 +41,7 @@ export interface ReplicaPort {
 /** The dependencies and settings of a replica. */
 export interface ReplicaOptions extends Pick<
   CompactionOptions,
-  'beforeCompaction' | 'keepForOthers'
+  'askOthers' | 'beforeCompaction' | 'keepForOthers'
 > {
   readonly group: GroupId;
   readonly core: Core;

@@ -139,13 +139,19 @@ function keepingOf(
   { group, machine, options, ports: { missed } }: ReplicaParts,
   handoff: Handoff | null,
   replica: () => Replica,
-): Pick<CompactionOptions, 'keepForOthers'> {
+): Pick<CompactionOptions, 'askOthers' | 'keepForOthers'> {
   if (handoff !== null)
-    return { keepForOthers: (index, done) => handoff.keep(replica(), index, done) };
-  // A read replica never leads, so no member gets entries from it.
-  if (options.role === 'replica') return { keepForOthers: (_index, done) => done(true) };
-  if (missed?.isEnabled !== true || group === CLUSTER_GROUP) return {};
+    return {
+      askOthers: (through, done) => handoff.askVoters({ group, through }, done),
+      keepForOthers: (index, done) => handoff.keep(replica(), index, done),
+    };
+  if (group === CLUSTER_GROUP) return {};
+  // A read replica never leads Raft. In a chain, any member passes entries on.
+  if (options.role === 'replica')
+    return { askOthers: (index, done) => done(replica().core.protocol === 'raft' ? index : 0) };
+  if (missed?.isEnabled !== true) return {};
   return {
+    askOthers: (through, done) => missed.askOthers({ replica: replica(), through }, done),
     keepForOthers: (through, done) => {
       const leaving = { replica: replica(), through, stateBytes: machine.bytes ?? 0 };
       missed.keep(leaving, () => done(true));

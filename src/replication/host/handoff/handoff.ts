@@ -176,6 +176,16 @@ export class Handoff {
     this.#run(() => this.#keep(replica, through), done);
   }
 
+  /** Calls `done` with the index up to which enough voters have the log, at most `through`. */
+  askVoters({ group, through }: GroupIndex, done: (safe: Index) => void): void {
+    // The files must lead up to the log.
+    if (this.#lastKeptOf(group) !== null) return done(0);
+    this.#run(
+      () => this.#standingOf(group, COMPACTION_ANSWER_MS),
+      ({ safe }) => done(Math.min(safe, through)),
+    );
+  }
+
   /** Durably notes that the witness cannot pass on the entries up to `through`. */
   noteGap(end: GroupIndex, cause: GapCause, done: () => void): void {
     this.#run(() => this.#changing.pass(() => this.#giveUp(end, cause)), done);

@@ -42,6 +42,12 @@ export class MemberPositions {
     return Math.min(range.through, ...positions.filter((index) => index >= range.after));
   }
 
+  /** Like `neededAfter`, but a member counts even if it needs a snapshot first. */
+  heldThrough(range: OfferedRange): Index {
+    const positions = this.#othersOf(range.hosted).map((id) => this.#positionOf(id, range));
+    return Math.min(range.through, ...positions);
+  }
+
   /** Returns the connected members that are not known to have the range. */
   doubtfulIn(range: OfferedRange): NodeId[] {
     // A group that awaits its first copy does not know yet where its log begins.

@@ -102,6 +102,18 @@ export class MissedEntries implements MissedPort {
     this.#run(this.#keep(leaving), done);
   }
 
+  askOthers(
+    { replica, through }: Omit<LeavingEntries, 'stateBytes'>,
+    done: (held: Index) => void,
+  ): void {
+    const hosted = this.#parts.host().groups.all.get(replica.group);
+    if (replica.isClosed || hosted === undefined) return done(0);
+    const range = { ...this.#rangeOf(hosted), through };
+    this.#run(this.#positions.refresh([range], COMPACTION_ANSWER_MS), () =>
+      done(replica.isClosed ? 0 : this.#positions.heldThrough(range)),
+    );
+  }
+
   /** Returns the files of a group as its protocol reads them. */
   compactedOf(group: GroupId): CompactedEntries {
     return {

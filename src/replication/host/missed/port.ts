@@ -15,5 +15,7 @@ export interface LeavingEntries {
 export interface MissedPort {
   readonly isEnabled: boolean;
   keep(leaving: LeavingEntries, done: () => void): void;
+  /** See `CompactionOptions.askOthers`. */
+  askOthers(entries: Omit<LeavingEntries, 'stateBytes'>, done: (held: Index) => void): void;
   compactedOf(group: GroupId): CompactedEntries;
 }
