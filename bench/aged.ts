@@ -107,7 +107,10 @@ async function createTenants(cluster: TenantCluster): Promise<Execute> {
 async function post(url: string, sql: string): Promise<boolean> {
   const headers = { 'content-type': 'application/json' };
   const response = await fetch(url, { method: 'POST', headers, body: JSON.stringify([sql]) });
-  return !(await response.text()).includes('"error"') && response.ok;
+  const answer = await response.text();
+  const isTaken = response.ok && !answer.includes('"error"');
+  if (!isTaken) console.error(`Refused with ${response.status}: ${answer.slice(0, 200)}`);
+  return isTaken;
 }
 
 async function createFiles(stack: AsyncDisposableStack, cluster: TenantCluster): Promise<Execute> {

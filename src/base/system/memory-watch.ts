@@ -14,7 +14,7 @@ import { problemsOf } from '../pure/problems/list.ts';
 import { trimAllocator } from './allocator.ts';
 import { collectBuffers, collectGarbage } from './garbage.ts';
 import { MemoryReturn } from './memory-return.ts';
-import { MEMORY_BYTES_MIN, memoryBytes, memoryShare } from './memory.ts';
+import { memoryBytes, memoryShare, nodeMemoryBytes, setMountsBytes } from './memory.ts';
 import { areMountsStarting, mountBytes } from './mount-memory.ts';
 import type { SystemTimer } from './real-time.ts';
 import { SYSTEM_CLOCK } from './system.ts';
@@ -128,7 +128,6 @@ export class MemoryWatch {
   }
 }
 
-let mountsBytes = 0;
 let watch = getEnvironmentData(INHERITED) === true ? new MemoryWatch(systemPort()) : null;
 let garbageBytes = 0;
 let release: SystemTimer | null = null;
@@ -194,7 +193,8 @@ export function noteBufferGarbage(bytes: number): void {
 
 function measureMounts(logger: Logger): void {
   const bytesMax = MOUNTS_PART_MAX * memoryBytes();
-  mountsBytes = mountBytes();
+  const mountsBytes = mountBytes();
+  setMountsBytes(mountsBytes);
   const fields = { mountsBytes, budgetBytes: memoryBytes() };
   if (mountsBytes > bytesMax) problemsOf(logger).raise({ kind: 'mounts-memory', fields });
   else problemsOf(logger).clear({ kind: 'mounts-memory' });
@@ -203,7 +203,7 @@ function measureMounts(logger: Logger): void {
 function systemPort(): MemoryPort {
   return {
     get budget() {
-      return Math.max(MEMORY_BYTES_MIN, memoryBytes() - mountsBytes);
+      return nodeMemoryBytes();
     },
     now: () => SYSTEM_CLOCK.now(),
     used,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 
-import { setMemoryBytes } from './memory.ts';
+import { logMemoryLimits, memoryBytes, setMemoryBytes, setMountsBytes } from './memory.ts';
 
 const MIB = 1_048_576;
 
@@ -66,6 +66,21 @@ test('memoryShare() ignores the soft limit of cgroup v1, but not a parent out of
     '/sys/fs/cgroup/memory/memory.stat': `cache 0\nhierarchical_memory_limit ${512 * MIB}\n`,
   };
   assert.equal(resultLimitIn(inPod, 256 * MIB), 16 * MIB);
+});
+
+test('logMemoryLimits() gives the logs less while mounts take a part of the budget', (t) => {
+  const budget = memoryBytes();
+  t.after(() => {
+    setMountsBytes(0);
+    setMemoryBytes(budget);
+  });
+  setMemoryBytes(512 * MIB);
+  const limits = logMemoryLimits();
+  const allowed = [0, 256, 500].map((mountsMib) => {
+    setMountsBytes(mountsMib * MIB);
+    return limits.allBytes / MIB;
+  });
+  assert.deepEqual(allowed, [40, 20, 15]);
 });
 
 test('setMemoryBytes() refuses a budget in which no node runs', () => {

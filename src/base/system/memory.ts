@@ -98,10 +98,23 @@ const INHERITED = 'quorlite:memory';
 
 let budget = getEnvironmentData(INHERITED) as number | undefined;
 
+/** What the node's mount processes took when they were last measured. */
+let mountsBytes = 0;
+
 /** The budget in bytes: the one that was set, or else the container's or the machine's memory. */
 export function memoryBytes(): number {
   budget ??= Math.max(MEMORY_BYTES_MIN, availableBytes());
   return budget;
+}
+
+/** Returns what the mounts leave of the budget, but at least what a node needs. */
+export function nodeMemoryBytes(): number {
+  return Math.max(MEMORY_BYTES_MIN, memoryBytes() - mountsBytes);
+}
+
+/** Notes the memory of the mounts. */
+export function setMountsBytes(bytes: number): void {
+  mountsBytes = bytes;
 }
 
 /** The default budget of a node beside an application, which gets at least a third. */
@@ -130,10 +143,18 @@ export function pageFramesBytes(): number {
   return Math.floor(PAGES_PART * memoryShare('logsAndPages'));
 }
 
-/** Returns the memory for all logs, and for each. */
+/**
+ * Returns the memory for all logs, and for each. `allBytes` shrinks as the mounts grow. Otherwise
+ * full logs would take the node to where it refuses requests.
+ */
 export function logMemoryLimits(): { readonly allBytes: number; readonly eachBytes: number } {
-  const allBytes = memoryShare('logsAndPages') - pageFramesBytes();
-  return { allBytes, eachBytes: memoryShare('logInMemory') };
+  const part = (memoryShare('logsAndPages') - pageFramesBytes()) / memoryBytes();
+  return {
+    get allBytes() {
+      return Math.floor(part * nodeMemoryBytes());
+    },
+    eachBytes: memoryShare('logInMemory'),
+  };
 }
 
 /**
