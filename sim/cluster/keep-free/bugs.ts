@@ -6,6 +6,7 @@ const BUDGET = 'database/history/budget.ts';
 const STORE = 'database/history/store.ts';
 const DROP = 'volume/service/manage/drop.ts';
 const DROPPED = 'cluster/catalog/dropped-volumes.ts';
+const FORK = 'volume/service/manage/unchanged-fork.ts';
 const UNDOS = 'cluster/history/undos.ts';
 
 /** The bugs, by name. */
@@ -42,7 +43,7 @@ export const KEEP_FREE_BUGS: Readonly<Record<string, Bug>> = {
     'fitsAboveLine(0)',
   ]),
   'keep-free: the last copy of a moment keeps no undo': bugOf('last-copy', [
-    'volume/service/manage/unchanged-fork.ts',
+    FORK,
     '!cuts.some(takesMoment)',
     'true',
   ]),
@@ -52,9 +53,19 @@ export const KEEP_FREE_BUGS: Readonly<Record<string, Bug>> = {
     'scope.after(0',
   ]),
   'keep-free: a commit is no change': bugOf('forks', [
-    'volume/service/manage/unchanged-fork.ts',
+    FORK,
     'read.contents === fork.contents',
     'true',
+  ]),
+  'keep-free: no unchanged fork keeps an undo': bugOf('none', [
+    FORK,
+    'node.history.line.bytes > 0',
+    'true',
+  ]),
+  'keep-free: a claim needs the line': bugOf('none', [
+    FORK,
+    '?.claim !== undefined ||',
+    '?.claim === null ||',
   ]),
   'keep-free: a late mount is no change': bugOf('forks', [DROP, '<> ?2', '< ?2']),
   'keep-free: the original may end meanwhile': bugOf('forks', [

@@ -1,6 +1,6 @@
 import { FREE_BYTES } from '../../../src/base/disk/free-space.ts';
 import { problemsOf } from '../../../src/base/pure/problems/list.ts';
-import type { DropOutcome } from '../../../src/volume/service/manage/management.ts';
+import type { DropOutcome, ForkRequest } from '../../../src/volume/service/manage/management.ts';
 import { type Program, upload } from '../blobs/programs.ts';
 import type { Machine } from '../machine.ts';
 import { RescueScene } from '../rescue/scene.ts';
@@ -40,8 +40,8 @@ export class LineScene extends RescueScene {
   }
 
   /** Forks a volume, and then mounts and reads the fork. */
-  async clone(volume: string, copy: string): Promise<void> {
-    const request = { volume, copy, settings: {}, moment: { kind: 'now' } } as const;
+  async clone(volume: string, copy: string, settings: ForkRequest['settings'] = {}): Promise<void> {
+    const request = { volume, copy, settings, moment: { kind: 'now' } } as const;
     await this.command('fork', copy, (management) => management.fork(request));
     await this.adopt(copy, this.lifeOf(volume).fork());
   }

@@ -4,6 +4,7 @@ import { QuorliteError } from '../../../src/base/pure/errors.ts';
 import { CopyRoom } from '../../../src/cluster/control/copy-room.ts';
 import { portOf } from '../../../src/node/node-port.ts';
 import { backupOf } from '../../../src/sdk/api/backup.ts';
+import type { StoredClaim } from '../../../src/sqlite/request/database-settings.ts';
 import { VolumeSnapshots } from '../../../src/volume/service/snapshots.ts';
 import { unlink, upload } from '../blobs/programs.ts';
 import { intercept } from '../intercept.ts';
@@ -14,6 +15,23 @@ import { addRow, KUBELET_MS, LINE_BYTES, type LineScene } from './scene.ts';
 
 /** Less than any one undo has. */
 const STEP_BYTES = 60_000;
+
+const CLAIM: StoredClaim = {
+  namespace: 'default',
+  name: 'backup',
+  uid: 'uid',
+  storageClass: 'quorlite',
+  accessModes: ['ReadWriteOnce'],
+  reclaimPolicy: 'Delete',
+  createdAt: '2027-01-01T00:00:00Z',
+  persistentVolume: 'claimed',
+  capacityBytes: AMPLE_BYTES,
+  isReadOnly: false,
+  mountOptions: [],
+  isEphemeral: false,
+  annotated: [],
+  state: 'used',
+};
 
 const BULK = 'CREATE TABLE bulk AS SELECT zeroblob(1500000)';
 
@@ -112,6 +130,16 @@ export async function dropForks(scene: LineScene): Promise<void> {
   await dropDuring(scene, 'last', () => scene.drop(SHOP));
   await scene.create(SHOP);
   await scene.undrop(await scene.drop('orphan'));
+}
+
+/** Without a line, an unchanged fork comes back as in earlier releases. A claim's does not. */
+export async function dropWithoutLine(scene: LineScene): Promise<void> {
+  await scene.createWith(SHOP, ['photo']);
+  await scene.clone(SHOP, 'plain');
+  await scene.undrop(await scene.drop('plain'));
+  await scene.clone(SHOP, 'claimed', { claim: CLAIM });
+  const { id } = await scene.dropNow('claimed');
+  scene.expect(id === null, 'the unchanged clone of a claim keeps an undo');
 }
 
 /** The limit of the history takes the moment of a fork, which is then its last copy. */

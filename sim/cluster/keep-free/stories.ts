@@ -8,6 +8,7 @@ import { LINE_BYTES, LineScene } from './scene.ts';
 import {
   copyAcrossLine,
   dropLastCopy,
+  dropWithoutLine,
   dropForks,
   eraseWhileAway,
   failUndrop,
@@ -24,6 +25,7 @@ export const KEEP_FREE_STORIES: readonly Story[] = [
   variant(storyOf('keep-free', dropLastCopy), 'keep-free/last-copy', {
     historyBytesMax: 3_000_000,
   }),
+  variant(storyOf('keep-free', dropWithoutLine), 'keep-free/none', { keepFreeBytes: 0 }),
   storyOf('keep-free/copy', copyAcrossLine),
   storyOf('keep-free/erase', eraseWhileAway),
 ];
