@@ -101,7 +101,7 @@ const FORK: CommandSpec<VolumeForkOptions> = {
 const DROP: CommandSpec<VolumeDropOptions> = {
   name: 'drop',
   summary: 'Delete a volume that no node holds. It prints the command that undoes that.',
-  notes: `With --keep-free, or as a claim, a recent fork that is unchanged keeps no undo.\n${NEEDS_ALL}`,
+  notes: `With --keep-free, or as a claim, an unchanged recent fork keeps no undo.\n${NEEDS_ALL}`,
   argument: NAME,
   options: {
     force: option(flag(), { about: 'even if the node has no room for the undo', default: 'false' }),

@@ -236,13 +236,12 @@ export class TimeTravel {
     const { point } = rebuilt;
     const to = question.kind === 'fork' ? question.to : name;
     const revived = question.kind === 'restore' && !isInPlace ? (newest ?? undefined) : undefined;
-    const copyBytes = pages.pageCount * PAGE_BYTES;
     let warnings: readonly string[] = [];
     const check = async (old: DatabaseRecord | null): Promise<void> => {
       signal.throwIfAborted();
       if (!isInPlace) operations.keepFree(to);
       else if (old?.lineage !== newest.lineage) throw moved();
-      else warnings = warningsOf(name, await this.#reserveUndo(old, isForced, copyBytes));
+      else warnings = warningsOf(name, await this.#reserveUndo(old, isForced, pages.pageCount));
       if (revived !== undefined && !this.#isLast(revived)) throw moved();
     };
     const copied = settingsOfFork(model);
@@ -279,10 +278,10 @@ export class TimeTravel {
   async #reserveUndo(
     record: DatabaseRecord,
     isForced: boolean,
-    copyBytes: number,
+    copyPages: number,
   ): Promise<Reservation> {
     if (!isForced) keepMetadata(record, 'restore');
-    const found = await this.#parts.undos.reserve(record, 'undo', copyBytes);
+    const found = await this.#parts.undos.reserve(record, 'undo', copyPages * PAGE_BYTES);
     if (found.kind === 'reserved') return found;
     const reason = 'reason' in found ? found.reason : 'it keeps no history';
     if (isForced) return { kind: 'refused', reason };

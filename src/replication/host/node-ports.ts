@@ -133,7 +133,7 @@ export interface NodeHostOptions extends Participation, SleepTimes {
   readonly snapshotPieceBytes: number;
   /** Beyond this many groups in memory, the least used sleep sooner. Default: no limit. */
   readonly awakeMax?: number | undefined;
-  /** Beyond this sum of `Machine.bookkeepingBytes`, large groups sleep sooner. Default: no limit. */
+  /** See `AwakeLimits`. Default: no limit. */
   readonly bookkeepingBytesMax?: number | undefined;
   /** While this many groups are in memory, no request wakes another. Default: no limit. */
   readonly openMax?: number | undefined;

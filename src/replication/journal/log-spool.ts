@@ -43,7 +43,7 @@ function stoppingOnFailure(
 ): SpooledBytes {
   const read = (): Uint8Array => {
     try {
-      return reserve.lendTo(bytes.read);
+      return reserve.lendTo(() => bytes.read());
     } catch (error) {
       onFatal(QuorliteError.from(error, 'disk'));
       throw error;
