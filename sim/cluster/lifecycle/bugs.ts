@@ -41,7 +41,7 @@ export const LIFECYCLE_BUGS: Readonly<Record<string, Bug>> = {
   },
   'lifecycle: a starved node repeats its warning': {
     story: 'script/starved',
-    edits: [['replication/host/starvation-watch.ts', '!this.isStarved && ', '']],
+    edits: [['replication/host/starvation-watch.ts', ' && late.length === 0', '']],
   },
   'lifecycle: a stopping node reads its closed catalog': {
     story: 'script/quiet-stop',

@@ -1,6 +1,6 @@
 /** Scripts about what a node reports when it is starved, has a wrong clock, or stops. */
 
-import { problemsOf } from '../../../src/base/pure/problems/list.ts';
+import { ProblemList, problemsOf } from '../../../src/base/pure/problems/list.ts';
 import { PROBLEMS } from '../../../src/base/pure/problems/table.ts';
 import { CatalogTable } from '../../../src/cluster/catalog/table.ts';
 import { intercept } from '../intercept.ts';
@@ -66,6 +66,15 @@ export async function stopQuietly(steps: ScriptSteps): Promise<void> {
     return async function (this: CatalogTable): ReturnType<CatalogTable['read']> {
       await this.select(LONG_QUERY);
       return await read.call(this);
+    };
+  });
+  // The log would show the problem only if it lasted.
+  const problems = problemsOf(steps.partsOf(machine).logger);
+  using _raised = intercept(ProblemList.prototype, 'raise', (raise) => {
+    return function (this: ProblemList, ...given): void {
+      const isWrong = this === problems && given[0].kind === 'catalog-unread';
+      world.violate('running', isWrong ? `${machine.id} blames its catalog for its stop` : null);
+      raise.apply(this, given);
     };
   });
   world.sqlMs = 5000;
