@@ -28,6 +28,9 @@ export type ScheduledStep =
   | { readonly kind: 'back up'; readonly volume: string }
   | { readonly kind: 'return' };
 
+/** Slower writers are *rare*. They have too few writes for a quantile, and are judged together. */
+export const BUSY_EVERY_MS_MAX = 2000;
+
 const KIB = 1024;
 /** A purge deletes the records that are older than this. */
 const KEPT_MS = 300_000;

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 
 import { must } from '../../../src/base/pure/assert.ts';
-import type { VolumePlan } from './plan.ts';
+import { BUSY_EVERY_MS_MAX, type VolumePlan } from './plan.ts';
 
 /** Numbered records. Each change can be repeated after a crash. */
 export interface RecordStore {
@@ -19,6 +19,10 @@ export interface RecordStore {
 }
 
 const SEVERAL_DATABASES = 4;
+
+/** With SQLite's usual limit, the WAL of a rare writer would still be growing after two hours. */
+const USUAL_WAL_PAGES = 1000;
+const RARE_WAL_PAGES = 100;
 
 /** Opens the store, and creates its files if the folder is empty. */
 export function openRecordStore(plan: VolumePlan, folder: string): RecordStore {
@@ -53,10 +57,11 @@ function sqliteStore(plan: VolumePlan, folder: string): RecordStore {
   };
 }
 
-function prepare(database: DatabaseSync, { kind, baseMib }: VolumePlan): void {
+function prepare(database: DatabaseSync, { kind, baseMib, everyMs }: VolumePlan): void {
   database.exec(`
     PRAGMA journal_mode = ${kind === 'rollback' ? 'DELETE' : 'WAL'};
     PRAGMA synchronous = EXTRA;
+    PRAGMA wal_autocheckpoint = ${everyMs > BUSY_EVERY_MS_MAX ? RARE_WAL_PAGES : USUAL_WAL_PAGES};
     CREATE TABLE IF NOT EXISTS record (id INTEGER PRIMARY KEY, token INTEGER UNIQUE, content BLOB);
     CREATE TABLE IF NOT EXISTS base AS
       WITH RECURSIVE n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n WHERE i < ${baseMib * 1024})

@@ -3,7 +3,7 @@
  * have the same schedule, so a difference comes from age.
  */
 import { median } from '../../../bench/statistics.ts';
-import { CONTROL_PLAN, MACHINE_IDS, VOLUME_PLANS } from './plan.ts';
+import { BUSY_EVERY_MS_MAX, CONTROL_PLAN, MACHINE_IDS, VOLUME_PLANS } from './plan.ts';
 import type { AgeingSample, Readings } from './recording.ts';
 
 /** One quantity in the course of a run. */
@@ -55,9 +55,6 @@ const LATENCIES: readonly (readonly [number, Tolerance])[] = [
   [0.5, { share: 0.25, plus: 1 }],
   [0.95, { share: 1, plus: 5 }],
 ];
-
-/** Slower writers have too few writes for a quantile, and are judged together. */
-const BUSY_EVERY_MS_MAX = 2000;
 
 /** Returns all quantities that must not keep growing. */
 export function trendsOf(quarters: Quarters): AgeingTrend[] {
