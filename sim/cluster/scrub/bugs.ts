@@ -64,6 +64,10 @@ export const SCRUB_BUGS: Readonly<Record<string, Bug>> = {
     story: 'scrub/leave',
     edits: [[`${FOLDER}/departure-check.ts`, 'suspected > 0', 'false']],
   },
+  'scrub: the removal of a stopped node checks nothing': {
+    story: 'scrub/stopped',
+    edits: [[`${FOLDER}/departure-check.ts`, '!isRunning && voters.length >= 2', '!isRunning']],
+  },
   'scrub: a removal checks nothing': {
     story: 'scrub/removal',
     edits: [[`${FOLDER}/departure-check.ts`, 'scrubber.checkNow()', 'Promise.resolve(null)']],

@@ -1,6 +1,7 @@
 /** The scripts that each aim at one promise of docs/production/redundancy.md. */
 
 import { must } from '../../../src/base/pure/assert.ts';
+import { messageOf } from '../../../src/base/pure/errors.ts';
 import { nullIf } from '../../../src/base/system/failures.ts';
 import { SCRUB_LINES } from '../../../src/cluster/scrub/repair-queue.ts';
 import type { ScrubReport } from '../../../src/cluster/scrub/report.ts';
@@ -124,6 +125,29 @@ export async function removeIntact(scene: ScrubScene): Promise<void> {
   for (const kind of ['blobs', 'pages', 'changes', 'history'])
     for (const path of scene.filesOf(staying, kind)) scene.harm(staying, path, 'flip');
   await remove(blobs.cluster, await blobs.active());
+  await scene.expectEverything(staying);
+}
+
+/** The same, but that node is stopped first. Its removal must be refused until it has run again. */
+export async function removeStopped(scene: ScrubScene): Promise<void> {
+  const { blobs } = scene;
+  const { world, cluster } = blobs;
+  await scene.fill();
+  const staying = await blobs.active();
+  const leaving = await blobs.passive();
+  await world.sleep(65_000);
+  leaving.crash('kill');
+  for (const path of scene.filesOf(staying, 'blobs')) scene.harm(staying, path, 'flip');
+  await world.sleep(5000);
+  await blobs.insist(staying, 'remove', async ({ db }) => {
+    const refusal = await db.cluster.remove(leaving.id).then(() => 'it is removed', messageOf);
+    if (!refusal.includes('may have the only intact copy'))
+      world.violate('scrub', `the stopped ${leaving.id} has the only intact files: ${refusal}`);
+  });
+  if (world.violations.length > 0) return;
+  leaving.start();
+  await blobs.insist(leaving, 'read', ({ db }) => idsIn(db));
+  await remove(cluster, leaving);
   await scene.expectEverything(staying);
 }
 

@@ -17,6 +17,7 @@ import {
   loseForGood,
   readFromArchive,
   removeIntact,
+  removeStopped,
   resumeAfterRepair,
 } from './scripts.ts';
 
@@ -32,6 +33,7 @@ export const SCRUB_STORIES: readonly Story[] = [
   scripted('scrub/read', readFromArchive, ARCHIVED, WITNESSED, NO_PASSES),
   scripted('scrub/resume', resumeAfterRepair, ARCHIVED, WITNESSED, NO_PASSES, { isScripted: true }),
   scripted('scrub/removal', removeIntact, WITNESSED, NO_PASSES),
+  scripted('scrub/stopped', removeStopped, WITNESSED, NO_PASSES),
   scripted('scrub/leave', leaveDuringPass, { roles: voters(3) }, NO_PASSES),
   scripted('scrub/lost', loseForGood, WITNESSED),
   sound('scrub/sound-clients', 'mixed'),

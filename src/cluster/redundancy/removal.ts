@@ -20,8 +20,8 @@ const PATIENCE_MS = 5000;
  */
 export class RemovalGate {
   /**
-   * A replaceable callback that makes the other nodes read their copies before a running one
-   * leaves. It rejects with `timeout` if they have not ended by the deadline.
+   * A replaceable callback that makes the other nodes read their copies before a node leaves.
+   * It rejects with `timeout` if they have not ended by the deadline.
    */
   checkRemaining: (leaving: NodeId, deadline: number) => Promise<void> = () => Promise.resolve();
   readonly #parts: Parts;
@@ -41,11 +41,10 @@ export class RemovalGate {
 
   /** @throws {QuorliteError} `membership` with the remedy, or `timeout` if waiting is enough */
   async #admit({ member, deadline, acceptsLoss }: Removal): Promise<void> {
-    const { clock, node, scope } = this.#parts;
-    const { id, incarnation, role } = member;
+    const { clock, scope } = this.#parts;
+    const { id, role } = member;
     // A removal that has begun cannot be taken back. Its caller still learns why it cannot end.
     const isDecided = acceptsLoss || role === 'leaving';
-    const isRunning = incarnation === node.incarnation || node.isConnected(incarnation);
     const refuseAt = clock.now() + PATIENCE_MS;
     const timeoutMs = Math.max(LOOK_MS, (deadline - clock.now()) / 2);
     // Later writes do not count, or a node that is always a little behind would never be whole.
@@ -53,7 +52,7 @@ export class RemovalGate {
     for (; ; await scope.sleep(LOOK_MS)) {
       let obstacle = removalObstacleOf(await look(), id, isDecided);
       // In each round, because a member may have returned since the last.
-      if (isRunning && !isDecided && obstacle?.kind !== 'lasting') {
+      if (!isDecided && obstacle?.kind !== 'lasting') {
         await this.checkRemaining(id, deadline);
         obstacle = removalObstacleOf(await look(), id, isDecided);
       }

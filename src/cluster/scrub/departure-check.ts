@@ -54,13 +54,17 @@ export class DepartureCheck {
 
   /** @throws {QuorliteError} `timeout` at the deadline. The passes go on, for the next call. */
   async run(id: NodeId, deadline: number): Promise<void> {
-    const { members } = this.#parts.node;
+    const { node } = this.#parts;
+    const { members } = node;
     const leaving = members.find((one) => one.id === id);
     const others = members.filter((one) => one !== leaving && one.role !== 'witness');
     // Read replicas come and go, and nobody counts on their copies while two voters have one.
     const voters = others.filter(({ role }) => role === 'voter');
     if (leaving === undefined || leaving.role === 'witness') return;
     if (leaving.role === 'replica' && voters.length >= 2) return;
+    // A stopped node repairs nothing. But its disk may still exist, and a single copy may need it.
+    const isRunning = id === node.id || node.isConnected(leaving.incarnation);
+    if (!isRunning && voters.length >= 2) return;
     const halfway = (this.#parts.clock.now() + deadline) / 2;
     if ((await this.#checkAll(others, leaving, halfway).catch(nullIf('timeout'))) !== null) return;
     // Two copies can repair each other later. A node that stops anyway would stay a dead voter.
