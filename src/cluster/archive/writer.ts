@@ -18,6 +18,7 @@ import {
   openGroupsIn,
 } from './catalog-changes.ts';
 import { type CheckRate, Checks } from './checks.ts';
+import { expiredEndsReport } from './expired-ends.ts';
 import type { IsOld } from './inventory.ts';
 import { type LogObject, type LogWriter, Outdated } from './log-writer.ts';
 import { type Archived, expired, groupOf, keyOf, type Step } from './manifest.ts';
@@ -196,7 +197,9 @@ export class ArchiveWriter {
       change.clocks !== undefined;
     const isFirst = this.#matched === null;
     const goalAt = this.#parts.clock.now();
+    const reportExpired = expiredEndsReport(this.#shared, manifest, change.databases);
     const confirm = (): void => {
+      reportExpired();
       for (const addition of additions) addition.confirm();
       for (const key of Object.keys(databases)) this.#backlogs.visit(key, this.#matchedAt);
       for (const id of catalog.databases.changedSince(
