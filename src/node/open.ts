@@ -171,6 +171,9 @@ export interface OpenOptions extends Partial<Defaults> {
   /** Takes what is left if the archive is damaged, or lacks a part of `restoreAt`. */
   readonly restoreEarlier?: boolean;
 
+  /** Fails instead of starting a new cluster empty if `restoreFrom` has no content. */
+  readonly restoreRequired?: boolean;
+
   /**
    * Stores `PRAGMA foreign_keys` in the database `main`, for all clients. By default it stays as it
    * is, which is off in a new database.
@@ -269,6 +272,7 @@ const OPEN_OPTIONS: NamesOf<OpenOptions> = {
   restoreFrom: true,
   restoreAt: true,
   restoreEarlier: FLAG,
+  restoreRequired: FLAG,
   foreignKeys: FLAG,
   doubleQuotedStrings: FLAG,
   forward: FLAG,

@@ -64,7 +64,7 @@ export function ownSectionsOf(
     ...(isFounder && { 'bootstrap-expect': joined.length }),
     ...(isWitness && { role: 'witness' }),
     ...(hasContainers && { 'volume-plugin': PLUGIN_SOCKET }),
-    ...(restoreFrom !== undefined && { 'restore-from': restoreFrom }),
+    ...(restoreFrom !== undefined && { 'restore-from': restoreFrom, 'restore-required': true }),
   };
   const security = {
     auth: `${CONFIG_DIRECTORY}/users.json`,

@@ -198,6 +198,7 @@ test('init --restore makes founders with the old CA and users, and a new secret'
     bootstrapExpect: 3,
     archive: 's3://a/b',
     restoreFrom: 's3://a/b',
+    restoreRequired: true,
   });
   // A correction with --options must not cancel the restore.
   assert.match(read('update-1/n4/quorlite.toml'), /^restore-from = .*^# Begin of the lines/ms);
@@ -208,6 +209,27 @@ test('init --restore makes founders with the old CA and users, and a new secret'
   const shown = execFileSync('sh', ['-ec', script], { cwd: dir, encoding: 'utf8' });
   assert.match(shown, /b:4001,https:\/\/d:4001 admin:\w{32}/);
 });
+
+test('init --restore warns of an archive that is missing or has no content', async (t) => {
+  const { dir, init } = setUp(t);
+  const archive = join(dirname(dir), 'archive');
+  const restore = async (): Promise<string> => {
+    const log = t.mock.method(console, 'log', () => {});
+    await init('--restore b');
+    return String(log.mock.calls[0]?.arguments[0]);
+  };
+  await init('a --options', optionsWith(dir, `archive = "file://${archive}"`));
+  assert.match(await restore(), /Warning: Cannot read the archive .*does not exist/);
+  fs.mkdirSync(archive);
+  assert.match(await restore(), /Warning: the archive .* has no content/);
+  await init('--options', optionsWith(dir, 'archive = "s3://a/b"'));
+  assert.match(await restore(), /was not read.*quorlite archive list s3:/);
+});
+
+function optionsWith(dir: string, text: string): string {
+  fs.writeFileSync(`${dir}.toml`, text);
+  return `${dir}.toml`;
+}
 
 test('a witness founds no cluster, and gets nothing of the application', async (t) => {
   const { dir, init, read, files, options } = setUp(t);

@@ -8,6 +8,7 @@ import { shellWord } from '../../base/pure/shell-word.ts';
 import { hashPassword } from '../../cluster/users/password.ts';
 import { EXCLUDED_LABEL } from '../../volume/kubernetes/names.ts';
 import { kebabCase } from '../options/table.ts';
+import { archiveContentOf } from './archive-content.ts';
 import { certifyAuthority, DAY_MS, generateKey, type Signer } from './certificates.ts';
 import { clientFiles } from './client-files.ts';
 import { withCommonOptions } from './common-options.ts';
@@ -67,7 +68,7 @@ export async function init(request: InitRequest): Promise<readonly string[]> {
   const isUpdate = add || renew || newSecret || dropOldSecret || forget.length > 0;
   if (request.restore && isUpdate)
     throw initError('--restore replaces all machines. Make other changes afterwards');
-  if (request.restore) return restore(request);
+  if (request.restore) return await restore(request);
   const changesOptions =
     ALSO_LATER.some((name) => isGiven(request[name])) && request.hosts.length === 0;
   return isUpdate || changesOptions ? update(request) : await create(request);
@@ -126,7 +127,7 @@ async function create(request: InitRequest): Promise<readonly string[]> {
   ];
 }
 
-function restore(request: InitRequest): readonly string[] {
+async function restore(request: InitRequest): Promise<readonly string[]> {
   const { dir, days } = request;
   checkUpdate(request);
   const { record: before, next } = readFolder(dir);
@@ -142,7 +143,7 @@ function restore(request: InitRequest): readonly string[] {
   const { archive } = record.options;
   if (archive === undefined)
     throw initError('init knows no archive. Add --options with a file that sets archive');
-  const { 'restore-from': _earlier, ...options } = record.options;
+  const { 'restore-from': _earlier, 'restore-required': _required, ...options } = record.options;
   const restoring = { ...record, options };
   const how = {
     signer,
@@ -156,14 +157,16 @@ function restore(request: InitRequest): readonly string[] {
     ...manifestFiles(record),
     ...inFolders(installedOf(record, machines), (one) => setUpFiles(restoring, one, how)),
   };
+  const content = await archiveContentOf(record, archive);
   writeFolder(next, files, record);
   return [
     ...applyInstruction(next, record),
     ...instructions(next, installedOf(record, machines)),
     checkInstruction(next),
     ...droppedOptions(before, record),
-    'These machines take the archive over. ' +
-      `If the old cluster still runs, delete ${shown(next)} instead.`,
+    'These machines take the archive over, unless the old cluster still writes it. ' +
+      `If that runs, delete ${shown(next)} instead.`,
+    ...content,
   ];
 }
 

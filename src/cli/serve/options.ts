@@ -102,6 +102,7 @@ export interface ServeOptions {
   readonly restoreFrom: string | null;
   readonly restoreAt: string | null;
   readonly restoreEarlier: boolean;
+  readonly restoreRequired: boolean;
   readonly autoBackup: string | null;
   readonly cdcConfig: string | null;
   readonly autoRestore: string | null;
@@ -409,6 +410,11 @@ export const serveOptions: OptionTable<ServeOptions> = {
     ...atOption('the time to which --restore-from restores (default: the last state)'),
     group: BACKUPS,
   },
+  restoreRequired: option(flag(), {
+    group: BACKUPS,
+    about: 'do not start a new cluster empty if the archive of --restore-from has no content',
+    default: 'false',
+  }),
   restoreEarlier: option(flag(), {
     group: BACKUPS,
     about: 'take what is left if the archive is damaged, or lacks a part of --restore-at',

@@ -215,6 +215,7 @@ export function settingsOf(options: ServeOptions, logger: Logger): NodeSettings 
     restoreFrom: options.restoreFrom,
     restoreAt: options.restoreAt,
     restoreEarlier: options.restoreEarlier,
+    restoreRequired: options.restoreRequired,
     archiveRetentionMs: options.archiveRetention,
     cdcConfig: options.cdcConfig,
     discovery:

@@ -55,6 +55,8 @@ export interface RestoreSource {
   readonly moment: Moment;
   /** Whether an empty archive means that the cluster starts empty, and is no error. */
   readonly mayBeEmpty: boolean;
+  /** Whether the archive is known to have had content. That overrides `mayBeEmpty`. */
+  readonly isRequired: boolean;
   /** Whether a database or a volume may be earlier than `moment`, or be left out. */
   readonly allowsEarlier: boolean;
   readonly volumes: VolumeRestoreSteps;
@@ -240,12 +242,17 @@ export class ClusterRestore {
   }
 
   async #read(moment: Moment): Promise<Found> {
-    const { access, mayBeEmpty, allowsEarlier, volumes } = this.#source;
+    const { access, mayBeEmpty, isRequired, allowsEarlier, volumes } = this.#source;
     const nothing = { databases: new Map(), warnings: [], losses: [] };
     const reader = await openArchive(access).catch((error: unknown) => {
       if (mayBeEmpty && isError(error) && error.cause instanceof NoArchive) return null;
       throw error;
     });
+    // The first cluster may have ended before its first copy was uploaded.
+    const isEmpty = Object.values(reader?.manifest.databases ?? {}).every(
+      ({ spans }) => spans.length === 0,
+    );
+    if (isRequired && isEmpty && (reader?.damage ?? null) === null) throw withoutContent(access);
     if (reader === null) return { ...nothing, reader };
     return explained(`Cannot restore the cluster from ${access.store.place}`, async () => {
       // The refusal below names this loss together with all others.
@@ -254,10 +261,6 @@ export class ClusterRestore {
         allowsEarlier: true,
         option: '--restore-earlier',
       });
-      // The first cluster may have ended before its first copy was uploaded.
-      const isEmpty = Object.values(reader.manifest.databases).every(
-        ({ spans }) => spans.length === 0,
-      );
       const source = { reader, makePages: (bytes: number) => makePages(this.#parts, bytes) };
       const chosen: ClusterChoice =
         mayBeEmpty && isEmpty ? nothing : await volumes.align(source, placed, allowsEarlier);
@@ -361,6 +364,12 @@ const CONTINUE: Change = [
 function skipGroups(random: Random): Change {
   const newest = RESTORED_GROUPS.from + below(random, RESTORED_GROUPS.count);
   return ["UPDATE sqlite_sequence SET seq = max(seq, ?) WHERE name = 'databases'", BigInt(newest)];
+}
+
+function withoutContent({ store }: Access): QuorliteError {
+  const text = `Cannot restore the cluster from ${store.place}: the archive has no content`;
+  const remedy = 'Check its URL and its mount. To start empty, switch --restore-required off';
+  return new QuorliteError('configuration', `${text}. ${remedy}`);
 }
 
 function refusalOf(name: string, reason: string): QuorliteError {

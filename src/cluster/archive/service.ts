@@ -39,6 +39,8 @@ export interface ArchiveSettings {
   readonly restoreAt?: string | null;
   /** Whether to take what is left if the archive is damaged, or lacks a part of that time. */
   readonly restoreEarlier?: boolean;
+  /** Whether an archive without content is an error, even if it is also the one to write. */
+  readonly restoreRequired?: boolean;
   readonly historyBytesMax?: number | null;
   readonly autoRestore?: string | null;
 }
@@ -100,6 +102,7 @@ export class ArchiveService {
         access: { store: source, keys },
         moment,
         mayBeEmpty,
+        isRequired: settings.restoreRequired === true,
         allowsEarlier: settings.restoreEarlier === true,
         volumes,
       }).run();

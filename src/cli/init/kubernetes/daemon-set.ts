@@ -7,6 +7,10 @@ import { yamlString } from './yaml.ts';
 /** The namespace of the pods. Deleting the manifest deletes it, so it is not for applications. */
 export const NAMESPACE = 'quorlite-system';
 
+/** This is a variable, because the image of an earlier release refuses an unknown key in a file. */
+const RESTORE_REQUIRED = `
+            - { name: QUORLITE_RESTORE_REQUIRED, value: "true" }`;
+
 /** What differs between the DaemonSets of clusters. Each change restarts the pods. */
 export interface PodSettings extends Pick<KubernetesPlan, 'instance' | 'image' | 'kubeletDir'> {
   readonly httpPort: number;
@@ -14,6 +18,7 @@ export interface PodSettings extends Pick<KubernetesPlan, 'instance' | 'image' |
   readonly archiveParents: readonly string[];
   readonly variablesSecret: string | null;
   readonly settingsHash: string;
+  readonly isRestored: boolean;
 }
 
 /** Returns the DaemonSet in YAML. */
@@ -62,7 +67,13 @@ ${containerOf(settings)}
 ${volumesOf(settings)}`;
 }
 
-function containerOf({ image, httpPort, memoryBytes, variablesSecret }: PodSettings): string {
+function containerOf({
+  image,
+  httpPort,
+  memoryBytes,
+  variablesSecret,
+  isRestored,
+}: PodSettings): string {
   const variables = `\n          envFrom: [{ secretRef: { name: ${variablesSecret} } }]`;
   const requestMiB = Math.ceil(memoryBytes / 2 / 2 ** 20);
   return `      containers:
@@ -84,7 +95,7 @@ function containerOf({ image, httpPort, memoryBytes, variablesSecret }: PodSetti
             - { name: NODE_NAME, valueFrom: { fieldRef: { fieldPath: spec.nodeName } } }
             - { name: NODE_IP, valueFrom: { fieldRef: { fieldPath: status.hostIP } } }
             - { name: POD_UID, valueFrom: { fieldRef: { fieldPath: metadata.uid } } }\
-${variablesSecret === null ? '' : variables}
+${isRestored ? RESTORE_REQUIRED : ''}${variablesSecret === null ? '' : variables}
           ports: [{ name: https, containerPort: ${httpPort} }]
           # Add no readiness probe: a rollout replaces all unready pods at once, as in an election.
           startupProbe:

@@ -133,7 +133,7 @@ test('a restore outlasts a new image, and its pod refuses the old data', async (
   setUpPod(machine, old);
   fs.mkdirSync(join(old.state, 'data/journal'), { recursive: true });
   setUpPod(machine, old);
-  await init('--restore 10.0.0.1');
+  assert.match(await init('--restore 10.0.0.1'), /^ {12}- \{ name: QUORLITE_RESTORE_REQUIRED, /m);
   const pod = { ...podOf(await init('--image q:2')), state: old.state };
   assert.throws(() => setUpPod(machine, pod), /belongs to quorlite-\w+, but this manifest is for/);
   fs.renameSync(join(pod.state, 'data'), join(pod.state, 'retired'));

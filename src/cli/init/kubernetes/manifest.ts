@@ -94,6 +94,7 @@ export function manifestFiles(record: ClusterRecord): FolderFiles {
     ...(hasVariables ? [secretOf(variablesSecret, record.variables)] : []),
     daemonSetOf({
       ...plan,
+      isRestored: plan.start.restoreFrom !== undefined,
       httpPort: record.layout.httpPort,
       memoryBytes: Number(serveOptions.memory.parse(options.memory)),
       archiveParents: archiveParentsOf(record, plan),
