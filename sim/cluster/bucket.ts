@@ -23,6 +23,9 @@ const LOSS_MS = 15_000;
 /** The pause between two checks of the archive by its writer. */
 export const CHECK_MS = 4000;
 
+/** How often the owner looks for the notice of a takeover, and how long a successor waits. */
+export const NOTICE_TIMES = { lookMs: 1000, waitMs: 4000 } as const;
+
 /** How many names a page of a listing has. */
 const PAGE_NAMES = 50;
 
@@ -33,7 +36,7 @@ export const OBJECT_DAMAGES = ['lose', 'cut', 'flip'] as const;
 export const PASS_MS = 30_000;
 
 /** The only objects that change. An idle writer uploads them too. */
-const CHANGING = /^probe\/(progress|spare)/;
+const CHANGING = /^probe\/(progress|spare|takeover)/;
 
 const KEYS = ['k'.repeat(32), 'n'.repeat(32)];
 
@@ -65,6 +68,8 @@ export class Bucket {
   isReadOnly = false;
   /** Whether all requests of the nodes fail. */
   isDown = false;
+  /** The numbers of the machines whose requests fail. */
+  readonly cutOff: Set<number> = new Set();
   /** How much a process that starts now reads after each check. */
   shareBytes: number;
   /** How often the nodes have read each object whole since it was last damaged. */
@@ -157,7 +162,7 @@ export class Bucket {
     const archiveKey = settings.archiveKey && this.#draw.shuffle(KEYS).join();
     const shareBytes = { bucket: this.shareBytes, directory: this.shareBytes };
     const openStore = (): ArchiveStore => this.#storeFor(lifetime);
-    const ports = { openStore, compress, checkMs: CHECK_MS, shareBytes };
+    const ports = { openStore, compress, checkMs: CHECK_MS, shareBytes, notice: NOTICE_TIMES };
     const service = new ArchiveService({ ...settings, archiveKey: archiveKey ?? null }, ports);
     this.#services.set(lifetime, service);
     return service;
@@ -312,7 +317,8 @@ export class Bucket {
       const isSlow = this.#failsAtRandom && draw.percent(isLarge ? 40 : this.#slowPercent);
       const meanMs = isSlow ? 4000 : 20;
       world.events.at(lifetime.time + draw.exponential(meanMs), lifetime, () => {
-        if (this.isDown) return reject(new Error('the bucket is down'));
+        if (this.isDown || this.cutOff.has(lifetime.node))
+          return reject(new Error('the bucket is down'));
         if (this.#failsAtRandom && draw.below(300) === 0)
           this.#downUntil = world.now + draw.pick([1000, 15_000]);
         if (this.#failsAtRandom && draw.below(HANG_ODDS) === 0) {

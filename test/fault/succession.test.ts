@@ -127,8 +127,11 @@ test('an idle node goes on that restarts just after a trial took its archive', a
     return specs.map((spec) => ({ ...spec, args }));
   }, 1);
   await archives(cluster, 0, 'first');
+  // A node that runs would answer the trial, and keep its archive.
+  cluster.signal(0, 'SIGSTOP');
   await cluster.restart(1);
   await archives(cluster, 1, 'trial');
+  cluster.signal(0, 'SIGCONT');
   await cluster.node(0).stop(WAIT_MS);
   cluster.lines.length = 0;
   cluster.node(0).start();

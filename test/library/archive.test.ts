@@ -9,10 +9,12 @@ import { after, test } from 'node:test';
 
 /** Tests the archive in a directory: what it restores, and what it says about damage. */
 import { WatchedProblems } from '../../src/base/pure/problems/list.suite.ts';
+import { SYSTEM_CLOCK } from '../../src/base/system/system.ts';
 import { list, restore, verify } from '../../src/cli/archive/archive.ts';
 import { chooseByName } from '../../src/cluster/archive/choose.ts';
 import { openStore } from '../../src/cluster/archive/open-store.ts';
 import { openArchive } from '../../src/cluster/archive/restore.ts';
+import { isOwnerAlive } from '../../src/cluster/archive/takeover-notice.ts';
 import { LATEST } from '../../src/database/history/moment.ts';
 import { open, type OpenOptions, type Quorlite } from '../../src/index.ts';
 import { until } from '../cluster/nodes.ts';
@@ -198,6 +200,44 @@ test('a second cluster cannot write to an archive, even if it was restored from 
     await other.execute('CREATE TABLE u (b)');
     assert.match(await until('an error', () => errors.pop() ?? null), reason);
   }
+  assert.deepEqual(await restored(path), [1, 2]);
+});
+
+test('a restore leaves the archive to an idle owner, and says so', async () => {
+  const [path, problems] = [await folder(), new WatchedProblems()];
+  const options = { archive: url(path), restoreFrom: url(path) };
+  await using db = await start(options);
+  await write(db, 'main', 'CREATE TABLE t AS SELECT 1 a', [path]);
+  await using trial = await start({ ...options, logger: problems.logger });
+  await trial.execute('INSERT INTO t VALUES (-1)');
+  await until('the problem', () => problems.of('archive-in-use') || null);
+  const store = openStore(url(path), new AbortController().signal);
+  assert.equal(await isOwnerAlive({ store, keys: [] }, SYSTEM_CLOCK), true);
+  await write(db, 'main', 'INSERT INTO t VALUES (2)', [path]);
+  assert.deepEqual(await restored(path), [1, 2]);
+});
+
+test('a required restore refuses an empty archive, and works once it is there', async () => {
+  const [path, directory] = [await folder(), await folder()];
+  const options = { archive: url(path), restoreFrom: url(path) };
+  const required = { ...options, directory, restoreRequired: true };
+  await assert.rejects(start(required), /the archive has no content/);
+  assert.deepEqual(await readdir(path), []);
+  {
+    await using db = await start(options);
+    await write(db, 'main', 'CREATE TABLE t AS SELECT 1 a', [path]);
+  }
+  const cluster = join(await folder(), 'cluster');
+  const init = (...words: string[]): Promise<{ stdout: string }> =>
+    runProgram(['init', '--dir', cluster, ...words]);
+  await init('a');
+  const { stdout } = await init('--restore', 'b', '--archive', url(path));
+  assert.match(stdout, /The archive has 1 database/);
+  {
+    await using db = await start(required);
+    await db.execute('INSERT INTO t VALUES (2)');
+  }
+  // The node has stopped before its takeover was due.
   assert.deepEqual(await restored(path), [1, 2]);
 });
 

@@ -4,6 +4,7 @@ import type { Bug } from '../bug.ts';
 
 const SUCCESSION = 'replication/host/identity/succession.ts';
 const WATCH = 'cluster/archive/takeover-watch.ts';
+const NOTICE = 'cluster/archive/takeover-notice.ts';
 
 /** The bugs, by name. */
 export const SUCCESSION_BUGS: Readonly<Record<string, Bug>> = {
@@ -38,6 +39,18 @@ export const SUCCESSION_BUGS: Readonly<Record<string, Bug>> = {
   'succession: a new leader ignores that its peers ran during a trial': {
     story: 'succession/restart',
     edits: [[WATCH, ', ...node.opened.transport.connected()', '']],
+  },
+  'succession: a restore does not wait for the owner': {
+    story: 'succession/owner',
+    edits: [[NOTICE, 'clock.now() + waitMs', 'clock.now()']],
+  },
+  'succession: an idle owner does not answer': {
+    story: 'succession/owner',
+    edits: [['cluster/archive/writer.ts', ' || this.#checks.notices.isAnswerDue', '']],
+  },
+  'succession: a node stops before its takeover': {
+    story: 'succession/brief',
+    edits: [['cluster/archive/service.ts', 'leftMs > 0', 'false']],
   },
   'succession: a restart forgets a trial': {
     story: 'succession/trial',

@@ -4,6 +4,7 @@
  */
 
 import { messageOf } from '../../../src/base/pure/errors.ts';
+import type { ProblemKind } from '../../../src/base/pure/problems/table.ts';
 import { Site } from '../clones/site.ts';
 import type { Machine } from '../machine.ts';
 import { runRecover } from '../recover.ts';
@@ -83,6 +84,16 @@ export class SuccessionModel extends Site {
     if (!(await this.#rowsAt(machine)).includes(owed))
       world.violate('identity', `${machine.id} has lost the row ${owed}`);
     machine.retire();
+  }
+
+  /** Waits until a machine lists a problem. */
+  async expectProblem(machine: Machine, kind: ProblemKind): Promise<void> {
+    const complaint = await this.world.eventually(STOP_MS, () =>
+      machine.running?.node.problems.current().some((one) => one.kind === kind) === true
+        ? null
+        : `${machine.id} does not list the problem ${kind}`,
+    );
+    this.world.violate('archive', complaint);
   }
 
   async #boot(old: readonly Machine[], withinMs: number): Promise<void> {

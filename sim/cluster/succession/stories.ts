@@ -1,6 +1,7 @@
 /** Old machines boot after their cluster was replaced, and copies claim to replace a live one. */
 
 import { must } from '../../../src/base/pure/assert.ts';
+import { NOTICE_TIMES } from '../bucket.ts';
 import { cloneOf } from '../clones/staging.ts';
 import { drawPaced } from '../draw-plan.ts';
 import type { Machine } from '../machine.ts';
@@ -36,6 +37,8 @@ export const SUCCESSION_STORIES: readonly Story[] = [
   storyOf('twice', false, bootAfterTwoRecoveries),
   storyOf('exercise', false, recoverCopy),
   storyOf('restored', true, bootAfterRestore),
+  storyOf('owner', true, restoreBesideOwner),
+  storyOf('brief', true, stopAfterRestore),
   storyOf('trial', true, restoreBesideOriginal),
   storyOf('restart', true, restartAfterTrial),
   storyOf('outage', true, loseBucketAfterTrial),
@@ -148,6 +151,7 @@ async function bootAfterRestore(model: SuccessionModel, original: Original): Pro
     restored.command = { ...restored.command, address: first.command.address };
   restore(restored);
   await model.expectServing([restored]);
+  await takeover(model);
   await model.world.sleep(SPREAD_MS);
   await model.expectStopped(rest);
   await model.expectSaved(second);
@@ -155,12 +159,47 @@ async function bootAfterRestore(model: SuccessionModel, original: Original): Pro
   restored.retire();
 }
 
-/** A trial has got the archive of a cluster that runs, and which later restarts. */
+/** The owner is idle, writes rarely or is busy. It keeps its archive, also through an outage. */
+async function restoreBesideOwner(model: SuccessionModel, original: Original): Promise<void> {
+  const { world, draw, cluster } = model;
+  const all = [original.first, ...original.rest];
+  const owner = (await cluster.bucket.read()).manifest.cluster;
+  const pauseMs = draw.pick([YIELD_MS, YIELD_MS, 2 * NOTICE_TIMES.waitMs, 300]);
+  const trial = model.newMachine('trial');
+  restore(trial);
+  for (const end = world.now + YIELD_MS / 2; world.now < end;) {
+    await world.sleep(pauseMs);
+    await model.expectServing([original.first]);
+  }
+  await expectOwner(model, owner);
+  await model.expectProblem(trial, 'archive-in-use');
+  for (const machine of [trial, ...all]) machine.crash('power');
+  trial.start();
+  await world.sleep(YIELD_MS);
+  await model.expectProblem(trial, 'archive-in-use');
+  await expectOwner(model, owner);
+  for (const machine of all) machine.start();
+  await model.expectServing(all);
+  trial.retire();
+}
+
+/** A restored node takes a row and stops at once. Its disk is discarded, as a container's is. */
+async function stopAfterRestore(model: SuccessionModel, original: Original): Promise<void> {
+  model.replace([original.first, ...original.rest]);
+  for (const id of ['brief', 'next']) {
+    const restored = model.newMachine(id);
+    restore(restored);
+    await model.expectServing([restored]);
+    await restored.stop();
+    restored.retire();
+  }
+}
+
+/** A trial has got the archive of a cluster that could not reach it, and which later restarts. */
 async function restoreBesideOriginal(model: SuccessionModel, original: Original): Promise<void> {
   const { world } = model;
   const all = [original.first, ...original.rest];
-  const trial = model.newMachine('trial');
-  restore(trial);
+  const trial = await takeUnnoticed(model);
   await world.sleep(SPREAD_MS);
   await model.expectServing(all);
   await model.expectLine(all, /archive.*belongs to the cluster/);
@@ -212,11 +251,20 @@ async function restoreBesideMinority(model: SuccessionModel, original: Original)
 
 /** The bucket fails as soon as a trial has taken the archive over. */
 async function hideTrial(model: SuccessionModel): Promise<void> {
+  const trial = await takeUnnoticed(model);
+  model.cluster.bucket.isDown = true;
+  trial.retire();
+}
+
+/** Returns a trial that has taken the archive over while the original could not reach it. */
+async function takeUnnoticed(model: SuccessionModel): Promise<Machine> {
+  const { bucket, machines } = model.cluster;
+  for (const { number } of machines) bucket.cutOff.add(number);
   const trial = model.newMachine('trial');
   restore(trial);
   await takeover(model);
-  model.cluster.bucket.isDown = true;
-  trial.retire();
+  bucket.cutOff.clear();
+  return trial;
 }
 
 async function revealTrial(model: SuccessionModel, all: readonly Machine[]): Promise<void> {
@@ -228,6 +276,11 @@ async function revealTrial(model: SuccessionModel, all: readonly Machine[]): Pro
   if (world.violations.length > 0) return;
   await model.expectLine(all, /archive.*belongs to the cluster/);
   await model.expectServing(all);
+}
+
+async function expectOwner(model: SuccessionModel, owner: string | null): Promise<void> {
+  if ((await model.cluster.bucket.read()).manifest.cluster !== owner)
+    model.world.violate('archive', 'a restore has taken the archive of a living owner');
 }
 
 async function takeover({ world, cluster }: SuccessionModel): Promise<void> {

@@ -25,6 +25,7 @@ import { ArchiveSharing } from './sharing.ts';
 import { Sources } from './sources.ts';
 import { withDeadlines } from './store.ts';
 import { takeOver } from './take-over.ts';
+import type { NoticeTimes, TakeoverNotice } from './takeover-notice.ts';
 import { TeamWatch } from './team-watch.ts';
 import { ArchiveWriter, type Outcome } from './writer.ts';
 
@@ -62,6 +63,8 @@ const LOG_MS = 60_000;
 export interface ArchiverOptions extends Access, CheckRate {
   readonly retentionMs: number;
   readonly compress: Compress;
+  readonly notice: NoticeTimes;
+  readonly takeover: TakeoverNotice;
 }
 
 /** What `/status` and the metrics say about the archive. */

@@ -5,6 +5,7 @@ import type { LogWriter } from './log-writer.ts';
 import { EarlyChecks } from './scrub/early-checks.ts';
 import { ArchiveScrubber } from './scrub/scrubber.ts';
 import { ObjectSizes } from './scrub/sizes.ts';
+import { type NoticeAccess, NoticeWatch } from './takeover-notice.ts';
 import { clean, type Findings, inspect } from './upkeep.ts';
 
 /** A large archive is checked less often, so that listings stay below half a request a second. */
@@ -48,6 +49,7 @@ export class Checks {
   overdueAt: number;
   readonly scope: Scope;
   readonly scrubber: ArchiveScrubber;
+  readonly notices: NoticeWatch;
   readonly #shared: Shared;
   readonly #log: LogWriter;
   readonly #rate: CheckRate;
@@ -58,12 +60,13 @@ export class Checks {
   /** On how many altered objects the writer has acted. */
   #mended = 0;
 
-  constructor(shared: Shared, log: LogWriter, rate: CheckRate) {
+  constructor(shared: Shared, log: LogWriter, rate: CheckRate & NoticeAccess) {
     this.#shared = shared;
     this.#log = log;
     this.#rate = rate;
     this.scope = shared.parts.scope.child();
     this.scrubber = new ArchiveScrubber(log, this.scope);
+    this.notices = new NoticeWatch(this.scope, log, rate);
     this.overdueAt = shared.parts.clock.now() + 2 * rate.checkMs + GRACE_MS;
     log.output.store.onUpload = (name, bytes) => this.#sizes.onUpload(name, bytes);
   }

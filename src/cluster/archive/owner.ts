@@ -14,12 +14,21 @@ export interface Claimant {
   readonly notes: Notes;
 }
 
+/** Says whether the cluster was restored from the archive's owner, and that has written since. */
+export function originOf(
+  manifest: Manifest,
+  { cluster, notes }: Claimant,
+): 'not restored' | 'silent' | 'written since' {
+  const isRestored = manifest.cluster === notes.cluster && (notes.number ?? '') !== '';
+  if (!isRestored || manifest.cluster === cluster) return 'not restored';
+  return Number(notes.number) === lastWritten(manifest) ? 'silent' : 'written since';
+}
+
 /** @throws {QuorliteError} `wrong-cluster` or `corrupt` unless the cluster may write the archive */
 export function checkOwner(reader: Reader, claimant: Claimant): void {
   const { manifest, damage } = reader;
   const { cluster: own, isKnown, notes } = claimant;
   const { cluster } = manifest;
-  const number = lastWritten(manifest);
   const remedy = 'Give this cluster a URL of its own';
   const isRestoredFromAll = cluster === notes.cluster && !reader.hidesObjects;
   if (damage !== null && cluster !== own && !isKnown && !isRestoredFromAll)
@@ -32,7 +41,7 @@ export function checkOwner(reader: Reader, claimant: Claimant): void {
       'present ones. Otherwise, give this cluster a URL of its own';
     throw new QuorliteError('wrong-cluster', text);
   }
-  if (Number(notes.number || number) !== number) {
+  if (originOf(manifest, claimant) === 'written since') {
     const text = `the cluster ${cluster}, from which this one was restored, still writes to it`;
     throw new QuorliteError('wrong-cluster', `${text}. ${remedy}`);
   }

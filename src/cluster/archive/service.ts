@@ -12,6 +12,7 @@ import { openStore } from './open-store.ts';
 import { repairArchiveOf } from './repair-archive.ts';
 import { ClusterRestore, type VolumeRestoreSteps } from './restore-cluster.ts';
 import type { OpenStore } from './store.ts';
+import { NOTICE_TIMES, type NoticeTimes, TakeoverNotice } from './takeover-notice.ts';
 import { TakeoverWatch } from './takeover-watch.ts';
 
 /** How long a node that stops may take to upload its last entries. */
@@ -51,6 +52,7 @@ export interface ArchivePorts {
   readonly compress: Compress;
   readonly checkMs: number;
   readonly shareBytes: typeof SHARE_BYTES;
+  readonly notice: NoticeTimes;
 }
 
 const SYSTEM_PORTS: ArchivePorts = {
@@ -58,7 +60,13 @@ const SYSTEM_PORTS: ArchivePorts = {
   compress,
   checkMs: CHECK_MS,
   shareBytes: SHARE_BYTES,
+  notice: NOTICE_TIMES,
 };
+
+interface Running {
+  readonly parts: ClusterParts;
+  readonly ended: Promise<void>;
+}
 
 /** Restores a new cluster, and then keeps its archive. */
 export class ArchiveService {
@@ -67,10 +75,11 @@ export class ArchiveService {
   /** The archive that the node writes, if any. */
   readonly access: Access | null;
   readonly #archiver: Archiver | null;
+  readonly #takeover: TakeoverNotice;
   readonly #restore: (parts: ClusterParts, volumes: VolumeRestoreSteps) => Promise<void>;
   readonly #stopping = new AbortController();
   readonly #requests = new AbortController();
-  #running: { readonly parts: ClusterParts; readonly ended: Promise<void> } | null = null;
+  #running: Running | null = null;
 
   /** @throws {QuorliteError} `configuration` */
   constructor(settings: ArchiveSettings, ports: ArchivePorts = SYSTEM_PORTS) {
@@ -91,7 +100,9 @@ export class ArchiveService {
     const checkMs = Math.min(ports.checkMs, retentionMs / 8);
     const shareBytes = ports.shareBytes[store?.place.startsWith('file:') ? 'directory' : 'bucket'];
     const options = { keys, retentionMs, checkMs, shareBytes, compress: ports.compress };
-    this.#archiver = store && new Archiver({ ...options, store });
+    const { notice } = ports;
+    this.#takeover = new TakeoverNotice(notice);
+    this.#archiver = store && new Archiver({ ...options, store, notice, takeover: this.#takeover });
     this.access = store && { store, keys };
     this.mayRestore = source !== null;
     // The first cluster with such a command line finds no archive.
@@ -127,6 +138,7 @@ export class ArchiveService {
     if (this.#stopping.signal.aborted || this.#archiver === null || this.access === null) return;
     const takeovers = new TakeoverWatch(parts, this.access);
     this.#archiver.checkTakeover = () => takeovers.check();
+    this.#takeover.report(parts);
     parts.scope.spawn(takeovers.run(parts.catalog));
     const ended = this.#archiver.run(parts.scheduler, parts.catalog, this.#stopping.signal);
     this.#running = { parts, ended };
@@ -135,9 +147,15 @@ export class ArchiveService {
   /** Uploads the last entries if that is quick, and ends all requests. */
   async stop(): Promise<void> {
     this.#stopping.abort();
-    if (this.#running !== null)
-      await within(this.#running.parts.clock, LAST_UPLOAD_MS, this.#running.ended);
+    if (this.#running !== null) await this.#awaitLastUpload(this.#running);
     this.#requests.abort();
+  }
+
+  /** A takeover that waits is waited for, because a short-lived node may have the only disk. */
+  async #awaitLastUpload({ parts: { clock }, ended }: Running): Promise<void> {
+    await within(clock, LAST_UPLOAD_MS, ended);
+    const leftMs = (this.#takeover.endsAt ?? -Infinity) + LAST_UPLOAD_MS - clock.now();
+    if (leftMs > 0) await within(clock, leftMs, ended);
   }
 }
 

@@ -17,9 +17,10 @@ import { type Access, EncryptedStore, NUMBER_MAX, numbered, numberOf } from './e
 import { idOf, isAlteredKeys, type Keys, nextKeys, openKeys } from './keys.ts';
 import { LogWriter, Outdated } from './log-writer.ts';
 import type { Compress } from './objects.ts';
-import { checkOwner } from './owner.ts';
+import { checkOwner, originOf } from './owner.ts';
 import { Reader } from './reader.ts';
 import { keepSpare, mayBeDamagedKeys, openWithSpares } from './spares.ts';
+import type { TakeoverNotice } from './takeover-notice.ts';
 
 /** How many numbers one restart reserves. A writer that has used them restarts again. */
 const RESERVED_NUMBERS = 200_000;
@@ -36,12 +37,14 @@ export interface TakeOver extends Access {
   /** Whether this node has led the catalog without a break since the call. */
   readonly isLeading: () => boolean;
   readonly onLoss: (reason: string) => void;
+  readonly takeover: TakeoverNotice;
 }
 
 /** Reads the archive, and repairs its log. @throws {QuorliteError} `wrong-cluster` if not ours */
 export async function takeOver(parts: Parts, options: TakeOver): Promise<LogWriter> {
   const { random, clock } = parts;
-  const { cluster, compress, onLoss } = options;
+  const { cluster, compress, onLoss, takeover } = options;
+  const readAt = clock.now();
   const plain = new EncryptedStore(options.store, null);
   const copy = copyIn(await currentNotes(parts), options);
   if (copy !== null) await putKeysBack(plain, copy, onLoss);
@@ -49,7 +52,15 @@ export async function takeOver(parts: Parts, options: TakeOver): Promise<LogWrit
   // In this order, so that the catalog has all that an earlier writer has put into the archive.
   const claim = new Claim(parts, await currentNotes(parts), options.isLeading);
   const isKnown = copy !== null && idOf(copy.name, copy.text) === old?.id;
-  checkOwner(reader, { cluster, isKnown, notes: claim.notes });
+  const claimant = { cluster, isKnown, notes: claim.notes };
+  takeover.onRead(reader, claimant, options.store.place);
+  checkOwner(reader, claimant);
+  if (originOf(reader.manifest, claimant) === 'silent' && !takeover.hasExpired(readAt)) {
+    await takeover.give(parts, reader);
+    if (!options.isLeading() || parts.scope.isStopped)
+      throw new Outdated('moved', 'this node no longer leads');
+    return await takeOver(parts, options);
+  }
   const isConditional = await obeysConditions(plain);
   const reserved = Number(claim.notes.reserved ?? 0);
   const isInUse = reserved > reader.manifest.number;

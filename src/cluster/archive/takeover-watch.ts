@@ -2,7 +2,7 @@
  * Stops a node whose archive a restored or recovered cluster has taken over. That cluster may have
  * new addresses and a new secret, so the archive is the only place where the two meet.
  *
- * A cluster that ran during the takeover was not lost: a trial has got its `--archive` by mistake.
+ * A cluster that ran during the takeover was not lost: it could not answer the notice of a trial.
  * It goes on, and clears the note `writer`, without which none of its nodes yields later.
  */
 

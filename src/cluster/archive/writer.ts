@@ -25,6 +25,7 @@ import { type Archived, expired, groupOf, keyOf, type Step } from './manifest.ts
 import type { Output } from './objects.ts';
 import type { ArchiveScrubber } from './scrub/scrubber.ts';
 import type { Entries } from './sources.ts';
+import type { NoticeAccess } from './takeover-notice.ts';
 import { damaged, type Findings, isOvertaken } from './upkeep.ts';
 
 /** A log object is closed at this size, and the next one follows at once. */
@@ -48,7 +49,7 @@ interface Batch {
 }
 
 /** Options of `ArchiveWriter`. */
-export interface WriterOptions extends CheckRate {
+export interface WriterOptions extends CheckRate, NoticeAccess {
   readonly cluster: ClusterId;
   readonly retentionMs: number;
   readonly start: Start | null;
@@ -214,7 +215,7 @@ export class ArchiveWriter {
       this.#matchedAt = goalAt;
     };
     // The first object takes the name that a late upload of the previous writer would have.
-    const isNew = bytes > 0 || isChanged || isFirst;
+    const isNew = bytes > 0 || isChanged || isFirst || this.#checks.notices.isAnswerDue;
     if (isNew) await this.#append({ ...change, databases, timeMs }, entries, confirm);
     else confirm();
     if (bytes >= OBJECT_BYTES || additions.some(({ hasMore }) => hasMore)) return 'full';

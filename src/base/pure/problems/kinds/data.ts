@@ -7,6 +7,16 @@ export const DATA_PROBLEMS = {
     remedy: 'Check that the node can reach and write the storage',
     ends: { by: 'cause', when: 'the archive is whole, and less than a minute behind' },
     page: 'runbook/QuorliteArchiveBehind.md',
+    follows: { here: ['archive-in-use'] },
+  },
+  'archive-in-use': {
+    level: 'error',
+    check: 'archive',
+    title: 'This cluster has no archive, because the original has written it since the restore',
+    remedy:
+      'Give this cluster another --archive. To replace the original, stop it and restore anew',
+    ends: { by: 'cause', when: 'the cluster has another archive' },
+    page: 'archive.md',
   },
   'archive-unshared': {
     level: 'error',
