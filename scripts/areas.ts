@@ -10,12 +10,12 @@ export const FOLDERS: Readonly<Record<string, string>> = {
   replication: 'raft chain journal peer replica host standalone',
   sqlite: 'result request text rows wasm+vector+functions pages execute+load',
   database:
-    'state changes history blobs replicas machine requests+pages relay session load workers .',
+    'state changes history pinned blobs replicas machine requests+pages relay session load workers .',
   cluster:
     'discovery objects targets clock local catalog control users history background past scrub ' +
     'redundancy placement databases sinks backups archive',
   process: '.',
-  volume: 'core fuse tables past store browse service mount attach kubernetes',
+  volume: 'core fuse tables past pin store browse service mount attach kubernetes',
   application: 'proxy supervisor launch mount-commands',
   server: 'common metrics http rqlite admin hrana changes replicas grpc driver .',
   sdk: 'api remote libsql driver+better-sqlite3+node-sqlite',

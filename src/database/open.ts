@@ -118,6 +118,7 @@ export interface OpenDatabaseOptions {
   readonly rules?: DatabaseMachineOptions['rules'];
   readonly reserve?: DatabaseMachineOptions['reserve'];
   readonly makeRecorder?: DatabaseMachineOptions['makeRecorder'];
+  readonly beforeChange?: DatabaseMachineOptions['beforeChange'];
   readonly refusalOfBlobs?: DatabaseMachineOptions['refusalOfBlobs'];
   readonly handOverChanges?: DatabaseMachineOptions['handOverChanges'];
   readonly onSnapshot?: DatabaseMachineOptions['onSnapshot'];
@@ -182,6 +183,7 @@ function machineOn(main: MainFile, options: OpenDatabaseOptions): DatabaseMachin
     isInternal: options.isInternal,
     reserve: options.reserve,
     makeRecorder: options.makeRecorder,
+    beforeChange: options.beforeChange,
     refusalOfBlobs: options.refusalOfBlobs,
     handOverChanges: options.handOverChanges,
     onSnapshot: options.onSnapshot,

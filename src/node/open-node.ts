@@ -10,6 +10,7 @@ import { DatabaseNode } from '../cluster/local/database-node.ts';
 import type { NodeOptions, RunningNode } from '../cluster/local/node-options.ts';
 import { Users } from '../cluster/users/users.ts';
 import { inlineExtents } from '../volume/past/inline.ts';
+import { Pins } from '../volume/pin/pins.ts';
 import { beginUpgrade } from './upgrade/index.ts';
 
 /**
@@ -52,6 +53,7 @@ export async function openNode(
     onEntered: (catalog) => {
       const enter = (): Promise<void> => {
         const parts = databases.enter(node, catalog, finish);
+        if (!node.isWitness) node.pinGate = new Pins(parts);
         Promise.all([databases.recovering, options.onEntered?.(parts)]).catch(
           async (error: unknown) => {
             if (stopping.signal.aborted) return;

@@ -55,6 +55,11 @@ export function pause(clock: Clock): Wait {
   return (resume) => clock.defer(() => resume(null));
 }
 
+/** Waits for a promise. */
+export function settled(promise: Promise<unknown>): Wait {
+  return (resume) => void promise.then(() => resume(null), resume);
+}
+
 /** Waits until what was written to `file` is durable. */
 export function synced(file: DiskFile): Wait {
   return (resume) => file.syncSoon(resume);

@@ -17,6 +17,7 @@ import { CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
 import { DEFAULT_SETTINGS } from '../../sqlite/request/database-settings.ts';
 import { catalogOf } from '../catalog/contents.ts';
 import { MAIN } from '../catalog/names.ts';
+import { pinnedRowOf } from '../catalog/pinned-rows.ts';
 import { mayHave, servesAlone } from '../catalog/placement/placement.ts';
 import type { Catalog, DatabaseRecord } from '../catalog/records.ts';
 import { SortedMap } from '../catalog/sorted-map.ts';
@@ -280,10 +281,13 @@ export class Agent {
         names.set(record.name, { held, record, epoch: record.named, isMoving: moving.has(id) });
     }
     [this.named, this.isCurrent] = [this.named.with(names), isCurrent];
+    const earlier = this.#matched;
     [this.#matched, this.#moving] = [databases, moving];
     for (const id of ids) {
       const isKept = databases.has(id) || id > newestId || id === CLUSTER_GROUP;
-      if (!isKept && (isCurrent || node.held.has(id)) && !node.isVacating(id)) node.remove(id);
+      if (isKept || !(isCurrent || node.held.has(id)) || node.isVacating(id)) continue;
+      const record = catalog.retired.get(id) ?? earlier.get(id);
+      node.remove(id, record === undefined ? null : pinnedRowOf(record));
     }
     return [...names.keys()].filter((name) => !this.named.has(name));
   }

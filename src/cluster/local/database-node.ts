@@ -20,6 +20,7 @@ import {
   poolOf,
   THREADED_SQL,
 } from '../../database/open.ts';
+import type { PinnedRow } from '../../database/pinned/files.ts';
 import { abilitiesOf } from '../../database/requests/abilities.ts';
 import type { FormerNodes } from '../../database/requests/changes.ts';
 import { HeldDatabase } from '../../database/requests/held-database.ts';
@@ -57,6 +58,7 @@ import { importInitial } from './initial-file.ts';
 import { storedDataOf } from './node-logs.ts';
 import { type NodeOptions, REPLACE_AFTER_MS } from './node-options.ts';
 import { databaseStatus } from './node-status.ts';
+import { OPEN_GATE, type PinGate } from './pin-gate.ts';
 import { WholeCopies } from './whole-copies.ts';
 
 /** Events that a node reports to its owner. */
@@ -88,6 +90,8 @@ export class DatabaseNode {
   damageOf: (group: GroupId) => string | null = () => null;
   /** A replaceable callback for files that cannot be opened, on a node that is alone. */
   repairUnusable: (group: GroupId) => Promise<void> = () => Promise.resolve();
+  /** Replaced once the node is a member. */
+  pinGate: PinGate = OPEN_GATE;
   isLeaving = false;
   readonly options: NodeOptions;
   readonly #node: OpenedNode;
@@ -186,8 +190,9 @@ export class DatabaseNode {
       },
       storedData: storedDataOf(() => opened().opened, machines),
       entryBlobs: () => opened().blobs,
+      stateGuard: () => opened().pinGate,
       beforeRemoval: (group, directory, hasMoved) =>
-        hasMoved ? opened().discardPast(group) : opened().history.retire(group, directory),
+        hasMoved ? opened().discardPast(group) : opened().#retire(group, directory),
       events: {
         onEntered: (group) => events.onEntered(opened().#assemble(group)),
         onAwake: (group) => {
@@ -398,15 +403,26 @@ export class DatabaseNode {
     this.#node.checkFreeSpace(bytes);
   }
 
-  /** Removes a group from this node, with its data. */
-  remove(group: GroupId): void {
+  /** Removes a group that has ended, with its data. `row` is null if no client has used it. */
+  remove(group: GroupId, row: PinnedRow | null): void {
+    const retire = (): void => {
+      this.blobs.remove(group);
+      this.host.groups.remove(group);
+    };
     this.#release(group);
-    this.host.groups.remove(group);
+    if (row === null) retire();
+    else this.pinGate.beforeRetirement(row, retire);
+  }
+
+  *#retire(group: GroupId, directory: string): Task<void> {
+    yield* this.pinGate.beforeRemoval(group);
+    yield* this.history.retire(group, directory);
   }
 
   /** Like `remove`, for a group that lives on elsewhere. Until `done`, it must be left alone. */
   vacate(group: GroupId, done: () => void): void {
     this.#release(group);
+    this.blobs.remove(group);
     this.#vacating.add(group);
     this.host.groups.vacate(group, () => {
       this.#vacating.delete(group);
@@ -430,7 +446,6 @@ export class DatabaseNode {
     this.#limits.delete(group);
     this.rules.delete(group);
     this.#inherited.delete(group);
-    this.blobs.remove(group);
   }
 
   /** Returns the status of this node. If `group` is not null, includes its database's status. */
@@ -478,6 +493,7 @@ export class DatabaseNode {
     return {
       makeRecorder: (main: MainFile) =>
         group === CLUSTER_GROUP ? null : new Recorder(this.history, group, main),
+      beforeChange: (change) => this.pinGate.beforeChange(group, change),
       onSnapshot: () => this.onSnapshot(group),
       onDamagedPage: () => this.onDamagedPage(group),
       repairUnusable: this.members.length === 1 ? () => this.repairUnusable(group) : undefined,

@@ -1,5 +1,5 @@
 import type { Clock } from '../../base/pure/clock.ts';
-import { QuorliteError } from '../../base/pure/errors.ts';
+import { hasCode, QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { problemsOf } from '../../base/pure/problems/list.ts';
 import type { Settle } from '../../base/pure/settle.ts';
@@ -73,14 +73,15 @@ export class Copies {
     main.checkpoint(this.#options.versions, this.#options.facts(), ({ error }) => {
       if (error instanceof QuorliteError && error.code === 'disk') this.#options.fail(error);
       else if (error === null) problemsOf(logger).replace(this, []);
-      else if (!this.#options.isDamage(error)) this.#onCheckpointFailed(error.message);
+      else if (!this.#options.isDamage(error)) this.#onCheckpointFailed(error);
       tell(saved());
       this.#trim();
     });
   }
 
-  #onCheckpointFailed(reason: string): void {
-    if (this.#isClosed) return;
+  #onCheckpointFailed(error: Error): void {
+    if (this.#isClosed || hasCode(error, 'not-ready')) return;
+    const reason = error.message;
     const report = { message: `Cannot write a checkpoint: ${reason}`, fields: { reason } };
     problemsOf(this.#options.logger).raise({ kind: 'checkpoint-failing', ...report }, this);
   }

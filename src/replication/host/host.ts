@@ -11,6 +11,7 @@ import { BeatSender } from './beats/sender.ts';
 import { decodeBeat, decodeBeatReply } from './beats/wire.ts';
 import { type EntryBlobs, HeldAppends } from './entry-blobs.ts';
 import { CLUSTER_GROUP, type NodeHostOptions } from './node-ports.ts';
+import type { StateGuard } from './state-guard.ts';
 
 /**
  * Maximum number of passes over the replicas before yielding to the event loop. More than one may
@@ -61,6 +62,7 @@ export class Host {
   readonly #sender: BeatSender;
   readonly #receiver: BeatReceiver;
   readonly #held: HeldAppends | null;
+  readonly #stateGuard: (() => StateGuard) | undefined;
   readonly #beatGroupsMin: number;
   #quietTickAt = 0;
   /** The replicas that have work, each once: those whose `isDirty` is set. */
@@ -80,6 +82,7 @@ export class Host {
       readonly journal: Flushable;
       readonly logger: Logger;
       readonly entryBlobs?: (() => EntryBlobs) | undefined;
+      readonly stateGuard?: (() => StateGuard) | undefined;
     },
     options: BeatOptions,
     deliver: (from: NodeId, packet: Packet) => void,
@@ -87,6 +90,7 @@ export class Host {
     this.#clock = ports.clock;
     this.#transport = ports.transport;
     this.#journal = ports.journal;
+    this.#stateGuard = ports.stateGuard;
     this.#beatGroupsMin = options.beatGroupsMin ?? BEAT_GROUPS_MIN;
     const port: BeatPort = {
       self: options.id,
@@ -147,6 +151,8 @@ export class Host {
   onMessage(group: GroupId, message: CoreMessage): void {
     const replica = this.#replicas.get(group);
     if (replica === undefined) return;
+    // The leader repeats an append that gets no reply.
+    if (message.kind === 'append' && this.#stateGuard?.().holdsBack(group) === true) return;
     if (message.kind === 'append' && this.#held !== null) this.#held.take(replica, message);
     else this.#deliver(replica, message);
   }

@@ -20,6 +20,7 @@ import type { Handoff } from './handoff/handoff.ts';
 import type { JoinPlan } from './membership/join-plan.ts';
 import type { Participation } from './membership/participation.ts';
 import type { MissedPort } from './missed/port.ts';
+import type { StateGuard } from './state-guard.ts';
 
 /**
  * The replication group that manages cluster membership. Its database, called the catalog, holds
@@ -91,6 +92,8 @@ export interface NodePorts {
   readonly snapshots: SnapshotStore;
   /** Absent if no state machine has blobs. It is first called after the node's start. */
   readonly entryBlobs?: (() => EntryBlobs) | undefined;
+  /** Absent if each group stands alone. It is first called after the node's start. */
+  readonly stateGuard?: (() => StateGuard) | undefined;
   /** Whether the disk of a peer is stuck; see `DiskWatch`. It is first called after the start. */
   readonly isStuck: (id: NodeId) => boolean;
   /** Only a witness has it. */

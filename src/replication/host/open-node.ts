@@ -106,6 +106,7 @@ export interface OpenNodeOptions extends Participation, Pick<NodeHostOptions, 's
   readonly openMachine: (group: GroupId, place: MachinePlace) => Promise<Machine>;
   readonly beforeRemoval?: BeforeRemoval;
   readonly entryBlobs?: NodePorts['entryBlobs'];
+  readonly stateGuard?: NodePorts['stateGuard'];
   readonly events: NodeHostEvents;
   readonly journal?: StorageOptions['journal'] | undefined;
   readonly ports?: Partial<SystemPorts>;
@@ -245,6 +246,7 @@ export function assembleHost(options: HostOptions, parts: HostParts): OpenedNode
     ...removalOf(storage, { ...kept, snapshots, undo, fatal }, options),
     ...kept,
     entryBlobs: options.entryBlobs,
+    stateGuard: options.stateGuard,
     isStuck: (id) => watches.disks.isStuck(id),
     directory: storage.port,
     rememberCluster: (joined) => rememberCluster(storage, joined),

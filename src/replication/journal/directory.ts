@@ -338,6 +338,7 @@ function clear(disk: Disk, path: string): void {
     'journal',
     'snapshots',
     'history',
+    'pinned',
     'handoff',
     'missed',
     ...namesIn('blobs').flatMap(namesIn),

@@ -112,6 +112,8 @@ export const TOPIC = {
   intactPages: 160,
   /** Asks a node to check all its files before another one leaves. */
   departureCheck: 161,
+  /** Asks a node whether it lacks the disk space to keep up. */
+  lacksRoom: 162,
   /** Carries the application's proxied connections. It uses the channel for bulk data. */
   proxy: 32_800,
   /** A one-way chain replication message that carries no log entries. */

@@ -55,6 +55,8 @@ export class MainFile implements BaseFile {
    * `main.db` after a crash.
    */
   beforeCheckpoint: () => Task<void> = function* nothing() {};
+  /** Runs before `beforeChange`. It puts a checkpoint off by throwing `not-ready`. */
+  admitChange: (change: Change) => Task<void> = function* nothing() {};
   /** Runs before a checkpoint or a snapshot changes the files, while `read` gives the old pages. */
   beforeChange: (change: Change) => Task<void> = function* nothing() {};
   /** The same pages as `read` gives, but from memory where possible. See `useCache`. */
@@ -258,6 +260,7 @@ export class MainFile implements BaseFile {
     if (cutBytes > 0 && versions.isPinnedBefore(pages.version))
       checkFreeSpace(this.#directory.disk, this.#directory.path, cutBytes);
     const changed = versions.changedSince(this.mark?.index ?? 0, pages.version);
+    yield* this.admitChange({ mark, pages, changed });
     yield* this.beforeChange({ mark, pages, changed });
     // If a log ends with a no-op, no checkpoint reaches its end, so one is asked for each minute.
     if (changed.length === 0 && this.mark !== null && isSameMark(this.mark, mark)) {
@@ -275,6 +278,7 @@ export class MainFile implements BaseFile {
     const copy = yield* openCopy(this.#placeOf(path));
     const { mark, pages, file } = copy;
     try {
+      yield* this.admitChange({ mark, pages, changed: null });
       yield* this.beforeChange({ mark, pages, changed: null });
       yield* this.#state.install(copy, () => {
         this.#replacement.cancelled = true;

@@ -86,6 +86,7 @@ export class Group {
         const all = ports.entryBlobs?.();
         return all?.mayHave(group) === true ? all : null;
       },
+      stateGuard: ports.stateGuard,
       clock,
       logger,
       measures,

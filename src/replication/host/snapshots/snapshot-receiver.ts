@@ -1,6 +1,7 @@
 import { NO_BYTES } from '../../../base/pure/bytes.ts';
-import { messageOf } from '../../../base/pure/errors.ts';
+import { hasCode, messageOf } from '../../../base/pure/errors.ts';
 import type { GroupId } from '../../../base/pure/ids.ts';
+import { isOperational } from '../../../base/system/failures.ts';
 import { noteBufferGarbage } from '../../../base/system/memory-watch.ts';
 import type { Scope } from '../../../base/system/scope.ts';
 import type { PartialSnapshot } from '../../journal/partial-snapshot.ts';
@@ -12,6 +13,8 @@ import type { WitnessSnapshots } from '../handoff/snapshots.ts';
 import { type AnswerPiece, EntryBlobFetch } from './entry-blob-fetch.ts';
 import { applyPatch, pageHashesOf } from './snapshot-patch.ts';
 import type { SnapshotAnswer, SnapshotPiece } from './snapshot-wire.ts';
+
+const PASSED = 'the log has passed the snapshot meanwhile';
 
 /** The replica operations needed to receive a snapshot. */
 export interface IntakePort {
@@ -25,6 +28,9 @@ export interface IntakePort {
   tooOld(): void;
   /** See `EntryBlobs.fetchForSnapshot`. Returns null if the group has no blobs. */
   fetchEntryBlobs(path: string): Promise<Disposable> | null;
+  /** See `StateGuard.beforeSnapshot` and `StateGuard.onNoRoom`. */
+  keepOldState(): Promise<Disposable> | null;
+  onNoRoom(): void;
   /** Deletes the snapshots that were received. */
   discard(): void;
   /** Installs the snapshot; calls `done` once the state machine has loaded it. */
@@ -85,6 +91,7 @@ export class SnapshotReceiver {
       if (this.#witness === null || this.#witness.takesContent(piece)) this.#take(piece, answer);
       else this.#skipTo(piece, this.#witness, answer);
     } catch (cause) {
+      if (hasCode(cause, 'disk-full')) this.#port.onNoRoom();
       answer({ kind: 'refused', reason: messageOf(cause) });
     }
   }
@@ -163,7 +170,7 @@ export class SnapshotReceiver {
     };
     const install = (end: AnswerPiece): void => {
       if (mark.index >= this.#port.applied()) this.#install(path, mark, end);
-      else refuse('the log has passed the snapshot meanwhile', end);
+      else refuse(PASSED, end);
     };
     this.#scope.spawn(this.#fetch.run(fetching, { install, refuse }, answer));
   }
@@ -173,7 +180,28 @@ export class SnapshotReceiver {
     answer({ kind: 'refused', reason });
   }
 
-  #install(path: string, mark: SnapshotMark, answer: (answer: SnapshotAnswer) => void): void {
+  /** Installs a snapshot once the node has kept what it needs of the old state. */
+  #install(path: string, mark: SnapshotMark, answer: AnswerPiece): void {
+    const keeping = this.#port.keepOldState();
+    if (keeping === null) return this.#replace(path, mark, answer);
+    const onKept = (kept: Disposable): void => {
+      const end: AnswerPiece = (said) => {
+        kept[Symbol.dispose]();
+        answer(said);
+      };
+      if (this.#scope.isStopped) this.#refuse('the database was closed', end);
+      else if (mark.index < this.#port.applied()) this.#refuse(PASSED, end);
+      else this.#replace(path, mark, end);
+    };
+    const onFailed = (error: unknown): void => {
+      this.#scope.expect(error, isOperational);
+      this.#port.discard();
+      this.#refuse(messageOf(error), answer);
+    };
+    this.#scope.spawn(keeping.then(onKept, onFailed));
+  }
+
+  #replace(path: string, mark: SnapshotMark, answer: AnswerPiece): void {
     this.#port.install(mark, path, (outcome) => {
       this.#finishing = false;
       this.#store.discardPartials(this.#group, mark.index + 1);

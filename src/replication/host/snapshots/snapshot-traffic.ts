@@ -20,6 +20,7 @@ import type { Handoff } from '../handoff/handoff.ts';
 import { HandoffSender } from '../handoff/sender.ts';
 import { snapshotForWitness, WitnessSnapshots } from '../handoff/snapshots.ts';
 import { CLUSTER_GROUP, isWitness } from '../node-ports.ts';
+import type { StateGuard } from '../state-guard.ts';
 import { CatchUp } from './catch-up.ts';
 import { SnapshotReceiver } from './snapshot-receiver.ts';
 import { SnapshotSource } from './snapshot-source.ts';
@@ -42,6 +43,7 @@ export class SnapshotTraffic {
   readonly #calls: Calls;
   readonly #scope: Scope;
   readonly #entryBlobs: () => EntryBlobs | null;
+  readonly #stateGuard: (() => StateGuard) | undefined;
   readonly #logger: Logger;
   readonly #measures: Measures;
   readonly #group: GroupId;
@@ -61,6 +63,7 @@ export class SnapshotTraffic {
     readonly calls: Calls;
     /** Returns null if the group has no blobs. */
     readonly entryBlobs: () => EntryBlobs | null;
+    readonly stateGuard?: (() => StateGuard) | undefined;
     readonly clock: Clock;
     readonly logger: Logger;
     readonly measures: Measures;
@@ -82,6 +85,7 @@ export class SnapshotTraffic {
     this.#store = options.store;
     this.#calls = options.calls;
     this.#entryBlobs = options.entryBlobs;
+    this.#stateGuard = options.stateGuard;
     this.#logger = options.logger;
     this.#measures = options.measures;
     this.#onUnusable = options.onUnusable;
@@ -280,6 +284,8 @@ export class SnapshotTraffic {
           if (this.#witness !== null) return this.#witness.fetchEntryBlobs(entryBlobs, path);
           return entryBlobs.fetchForSnapshot(this.#group, path);
         },
+        keepOldState: () => this.#stateGuard?.().beforeSnapshot(this.#group) ?? null,
+        onNoRoom: () => this.#stateGuard?.().onNoRoom(this.#group),
         discard: () => this.#prune(Infinity),
         install: (mark, path, done) => {
           this.#install(mark, path, done);

@@ -125,6 +125,7 @@ export class BlobCollection {
       }
       await readLivingStates(this.#parts, group, async (pages, states) => {
         const oldest = Math.min(states.oldest, replica.repair.oldestSent);
+        await node.pinGate.beforeCollection(group, states.newest);
         this.isUnfinished ||= oldest < states.oldest;
         this.oldest.set(group, oldest);
         for (const row of blobRowsIn(pages)) {

@@ -14,6 +14,22 @@ export const NODE_PROBLEMS = {
     remedy: "Search that node's log from before its last start for the field problem",
     ends: { by: 'dismissal' },
   },
+  'behind-for-room': {
+    level: 'warning',
+    check: 'space',
+    title: 'This node stays behind, because its disk has no room for the old and the new state',
+    remedy: 'Free disk space on this node, or give it a larger disk',
+    ends: { by: 'cause', when: 'the node has room, or has caught up' },
+    page: 'recovery.md',
+  },
+  'consistent-state-lost': {
+    level: 'error',
+    check: 'recovery',
+    title: 'This node has given up its last consistent state, for lack of disk space',
+    remedy: 'Free disk space on this node. Until it has caught up, do not rely on its copy',
+    ends: { by: 'cause', when: 'the node has a consistent state again' },
+    page: 'recovery.md',
+  },
   'recovery-loss': {
     level: 'warning',
     check: 'recovery',

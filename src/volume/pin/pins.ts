@@ -1,0 +1,237 @@
+/**
+ * Keeps a node from destroying its last consistent state of a volume or database before it has the
+ * next one. A step that the pinned state does not need goes on. Any other waits for the pin to move,
+ * or sets the group's old state aside first. docs/internals/ARCHITECTURE.md has the reasons.
+ */
+
+import { FREE_BYTES } from '../../base/disk/free-space.ts';
+import { settled, type Task } from '../../base/disk/task.ts';
+import { must } from '../../base/pure/assert.ts';
+import { hasCode, QuorliteError } from '../../base/pure/errors.ts';
+import type { GroupId } from '../../base/pure/ids.ts';
+import { isOperational } from '../../base/system/failures.ts';
+import { pinnedRowOf, recordOfPinned } from '../../cluster/catalog/pinned-rows.ts';
+import type { DatabaseRecord } from '../../cluster/catalog/records.ts';
+import { volumeOf } from '../../cluster/catalog/volume-rules.ts';
+import type { Parts } from '../../cluster/control/parts.ts';
+import type { PinGate } from '../../cluster/local/pin-gate.ts';
+import { PinnedFiles, type PinnedRow } from '../../database/pinned/files.ts';
+import type { Index } from '../../replication/raft/entry.ts';
+import type { Change } from '../../sqlite/pages/live-state.ts';
+import { lastCommitIn, LocalGroups } from './local-groups.ts';
+import type { PinStorage } from './set-aside.ts';
+import { PinUpkeep } from './upkeep.ts';
+import type { Demand, VolumePin } from './volume-pin.ts';
+
+/** How long a step waits for the pin. A tenure stores its positions within a second. */
+const WAIT_MS = 3000;
+const LOOK_MS = 25;
+
+/** The pause before a retirement looks for room again. */
+const AGAIN_MS = 250;
+
+/** A log may grow to so many times its usual size, before its checkpoint is worth a copy. */
+const LOG_FACTOR = 4;
+
+/** The four gates of a node with data. */
+export class Pins implements PinGate {
+  readonly #parts: Parts & PinStorage;
+  readonly #upkeep: PinUpkeep;
+  /** The groups that have left the catalog, and whose directories are still here. */
+  readonly #retiring = new Map<GroupId, DatabaseRecord>();
+
+  constructor(parts: Parts) {
+    const { node, scope, clock, logger, random, agent, table } = parts;
+    const { disk, storage } = node.opened;
+    const files = new PinnedFiles({ disk, clock, dataPath: storage.directory.path });
+    const groups = new LocalGroups(node);
+    this.#parts = { node, scope, clock, logger, random, agent, table, files, groups };
+    this.#upkeep = new PinUpkeep(this.#parts);
+  }
+
+  *beforeChange(group: GroupId, { mark, changed }: Change): Task<void> {
+    const record = this.#recordOf(group);
+    if (record === undefined) return;
+    if (changed === null) yield* this.#keepBase(record);
+    else if (changed.length > 0) yield* this.#admitCheckpoint(record, () => lastCommitIn(mark));
+    if (volumeOf(record) !== null) this.#parts.groups.noteChange(group, mark);
+    if (changed === null) this.#upkeep.onReplaced(record);
+    this.#upkeep.onProgress(group);
+  }
+
+  beforeSnapshot(group: GroupId): Promise<Disposable> | null {
+    const record = this.#recordOf(group);
+    const pin = record && this.#upkeep.pinOf(record);
+    // One database is consistent by itself, and so is the snapshot that replaces it.
+    if (record === undefined || !pin || pin.isGivenUp) return null;
+    return pin.advance().then(() => this.#freeze(pin, record));
+  }
+
+  onNoRoom(group: GroupId): void {
+    this.#upkeep.room.note(group);
+  }
+
+  holdsBack(group: GroupId): boolean {
+    return this.#upkeep.heldBack.get(group)?.awaits(group) === false;
+  }
+
+  beforeRetirement(row: PinnedRow, retire: () => void): void {
+    const { scope, node } = this.#parts;
+    const record = recordOfPinned(row);
+    if (this.#retiring.has(row.id)) return;
+    if (!this.#upkeep.mayNeed(record)) return retire();
+    this.#retiring.set(row.id, record);
+    const retiring = this.#makeWayForRetirement(record).then(() => {
+      if (scope.isStopped) return;
+      // The last checkpoint, which would write these entries to the history, may be refused.
+      node.machines.get(row.id)?.recorder?.flush();
+      retire();
+    });
+    scope.spawn(retiring);
+  }
+
+  *beforeRemoval(group: GroupId): Task<void> {
+    const record = this.#recordOf(group);
+    if (record !== undefined) yield* this.#keepBase(record);
+    if (record !== undefined) this.#upkeep.pinOf(record)?.frozen.delete(group);
+    this.#retiring.delete(group);
+    this.#upkeep.onRemoved(group);
+    this.#parts.groups.forget(group);
+  }
+
+  async beforeCollection(group: GroupId, index: Index): Promise<void> {
+    const record = this.#recordOf(group);
+    const pin = record && this.#upkeep.pinOf(record);
+    if (!pin) return;
+    const demand = pin.demand(group, index);
+    await this.#waitFor(pin, demand);
+    if (!pin.allows(demand)) throw notYet();
+  }
+
+  /** The decision and the end of this task are in one turn, so no proof comes between them. */
+  *#admitCheckpoint(record: DatabaseRecord, lastCommit: () => Index): Task<void> {
+    const pin = this.#upkeep.pinOf(record);
+    if (pin === null) return;
+    const demand = pin.demand(record.id, lastCommit());
+    if (this.#parts.scope.isStopped) pin.advanceNow();
+    else if (!pin.allows(demand)) yield settled(this.#waitFor(pin, demand));
+    while (!pin.allows(demand) && !pin.setAside.has(record.id)) yield* this.#copyAside(pin, record);
+  }
+
+  /** Resolves when the pin allows the step, or that has taken too long. */
+  async #waitFor(pin: VolumePin, demand: Demand): Promise<void> {
+    const { clock, scope } = this.#parts;
+    const deadline = clock.now() + WAIT_MS;
+    const isOver = (): boolean =>
+      pin.allows(demand) ||
+      pin.frozen.has(demand.group) ||
+      this.#retiring.has(demand.group) ||
+      scope.isStopped;
+    if (!isOver()) this.#upkeep.putOff(pin, demand);
+    while (!isOver() && clock.now() < deadline) {
+      await pin.advance();
+      if (!isOver()) await scope.sleep(LOOK_MS);
+    }
+  }
+
+  /** Frees a group from the pin by a copy, if its log has become too long to wait any further. */
+  *#copyAside(pin: VolumePin, record: DatabaseRecord): Task<void> {
+    const { node, scope } = this.#parts;
+    const { id } = record;
+    const logBytes = node.host.groups.replica(id)?.logBytes ?? 0;
+    const stateBytes = node.machines.get(id)?.bytes ?? 0;
+    const isLong = logBytes >= Math.max(LOG_FACTOR * node.options.compactBytes, stateBytes / 2);
+    const isDue = isLong || node.opened.space.freeBytes < FREE_BYTES.history;
+    if (!isDue || pin.frozen.has(id) || this.#retiring.has(id) || scope.isStopped) throw notYet();
+    pin.frozen.add(id);
+    try {
+      yield settled(pin.setAside.saveLog(rowOf(record)));
+      yield* pin.setAside.saveBase(id, 'copy');
+    } catch (error) {
+      if (hasCode(error, 'disk-full')) this.#upkeep.holdBack(pin, id);
+      throw hasCode(error, 'disk-full') || scope.isStopped ? notYet() : error;
+    } finally {
+      pin.frozen.delete(id);
+      pin.restart();
+    }
+    if (!pin.setAside.has(id)) throw notYet();
+  }
+
+  /** Saves the log of a group, and keeps the pin where it is until the result is disposed. */
+  async #freeze(pin: VolumePin, record: DatabaseRecord): Promise<Disposable> {
+    const { id } = record;
+    // A copy may be under way, for a checkpoint.
+    while (pin.frozen.has(id)) {
+      await this.#parts.scope.sleep(LOOK_MS);
+      this.#parts.scope.signal.throwIfAborted();
+    }
+    const thaw = (): void => {
+      pin.frozen.delete(id);
+      pin.restart();
+    };
+    pin.frozen.add(id);
+    try {
+      await this.#saveLog(record);
+    } catch (error) {
+      thaw();
+      throw error;
+    }
+    return { [Symbol.dispose]: thaw };
+  }
+
+  async #makeWayForRetirement(record: DatabaseRecord): Promise<void> {
+    const { scope } = this.#parts;
+    const pin = this.#upkeep.pinOf(record);
+    const demand = pin?.demand(record.id, Infinity);
+    for (; !scope.isStopped; await scope.sleep(AGAIN_MS)) {
+      await pin?.advance();
+      const isFree = !this.#upkeep.mayNeed(record) || (demand && pin?.allows(demand)) === true;
+      if (isFree) return void this.#retiring.delete(record.id);
+      const saving = pin === null ? this.#saveLog(record) : this.#freeze(pin, record);
+      if (await scope.succeeds(saving, isOperational)) return;
+      if (pin && demand) this.#upkeep.putOff(pin, demand);
+    }
+  }
+
+  async #saveLog(record: DatabaseRecord): Promise<void> {
+    try {
+      await this.#parts.groups.learn(record.id);
+      await this.#upkeep.setAsideOf(record).saveLog(rowOf(record));
+    } catch (error) {
+      if (hasCode(error, 'disk-full')) this.#upkeep.noteLack(record);
+      throw error;
+    } finally {
+      this.#upkeep.watch(record);
+    }
+  }
+
+  /** The log is gone already, so nothing is gained by refusing the step. */
+  *#keepBase(record: DatabaseRecord): Task<void> {
+    if (!this.#parts.files.awaitsBase(record.id)) return;
+    try {
+      yield* this.#upkeep.setAsideOf(record).saveBase(record.id, 'link');
+    } catch (error) {
+      if (!hasCode(error, 'disk-full')) throw error;
+      yield settled(this.#upkeep.giveUp(record));
+    }
+  }
+
+  /** Returns undefined for a group that has no name yet, and so no state that was ever used. */
+  #recordOf(group: GroupId): DatabaseRecord | undefined {
+    const record = this.#parts.agent.catalog.databases.get(group) ?? this.#retiring.get(group);
+    if (record !== undefined && record.name !== null) return record;
+    const row = this.#parts.files.rows.get(group);
+    return row && recordOfPinned(row);
+  }
+}
+
+function rowOf(record: DatabaseRecord): PinnedRow {
+  return must(pinnedRowOf(record), () => `Group ${record.id} has no name`);
+}
+
+function notYet(): QuorliteError {
+  return new QuorliteError(
+    'not-ready',
+    "this node's last consistent state still needs the old data",
+  );
+}

@@ -1,0 +1,77 @@
+/**
+ * A node without room for both the old and the new state stays behind, and keeps the old one. That
+ * must cause no outage, so it finds out whether a majority needs it.
+ */
+
+import { decodeText, encodeText } from '../../base/pure/bytes.ts';
+import type { GroupId, NodeId } from '../../base/pure/ids.ts';
+import type { Parts } from '../../cluster/control/parts.ts';
+import { Peers } from '../../cluster/control/peers.ts';
+import { hasQuorum } from '../../replication/raft/quorum.ts';
+import { TOPIC } from '../../replication/replica/topics.ts';
+
+/** A shorter lack of room may end by itself, as the node catches up or deletes history. */
+const PATIENCE_MS = 5000;
+
+/** A lack has ended if no attempt has failed for so long. A leader repeats a snapshot sooner. */
+const FORGET_MS = 15_000;
+
+const ASK_MS = 1000;
+
+/** The groups in which this node cannot keep up, for lack of disk space. */
+export class RoomWatch {
+  readonly #parts: Parts;
+  readonly #peers: Peers<GroupId>;
+  readonly #lacks = new Map<GroupId, { readonly since: number; readonly last: number }>();
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+    this.#peers = new Peers(parts.node, TOPIC.lacksRoom, (group) =>
+      Promise.resolve(encodeText(String(this.#lacks.has(group)))),
+    );
+  }
+
+  /** The groups that have lacked room for some time. */
+  get stuck(): GroupId[] {
+    const now = this.#parts.clock.now();
+    for (const [group, { last }] of this.#lacks) if (now - last > FORGET_MS) this.clear(group);
+    const all = [...this.#lacks];
+    return all.flatMap(([group, { since, last }]) => (last - since >= PATIENCE_MS ? group : []));
+  }
+
+  /** Call it after each attempt that has failed. */
+  note(group: GroupId): void {
+    const last = this.#parts.clock.now();
+    this.#lacks.set(group, { since: this.#lacks.get(group)?.since ?? last, last });
+  }
+
+  clear(group: GroupId): void {
+    this.#lacks.delete(group);
+  }
+
+  /**
+   * Whether the group can take writes with this node, and cannot without it. If the others are gone
+   * anyway, this node's state matters most.
+   */
+  async isNeeded(group: GroupId): Promise<boolean> {
+    const { node } = this.#parts;
+    const replica = node.host.groups.replica(group);
+    if (replica?.isLeader === true) return true;
+    const { config } = replica?.core.protocol === 'raft' ? replica.core : node.host;
+    const connected = new Set(node.opened.transport.connected().map(({ id }) => id));
+    if (!hasQuorum(config, (id) => id === node.id || connected.has(id))) return false;
+    const others = this.#peers.others.filter((id) => connected.has(id));
+    await Promise.all(
+      others.map(async (id) => {
+        if (await this.#lacksRoom(id, group)) connected.delete(id);
+      }),
+    );
+    return !hasQuorum(config, (id) => connected.has(id));
+  }
+
+  /** A node of an earlier release does not answer, and never stays behind on purpose. */
+  async #lacksRoom(id: NodeId, group: GroupId): Promise<boolean> {
+    const [answer] = await Promise.allSettled([this.#peers.ask(id, group, { timeoutMs: ASK_MS })]);
+    return answer.status === 'fulfilled' && decodeText(answer.value) === 'true';
+  }
+}

@@ -1,0 +1,269 @@
+/**
+ * The pin of one volume: the newest state that this node has proven consistent. It lives in memory,
+ * because the files keep that state by themselves, and `recover` finds it again.
+ *
+ * - The pin only moves forward, and only when a step waits for that.
+ * - While groups are set aside, the pin stays. It moves after their release is durable.
+ */
+
+import type { GroupId } from '../../base/pure/ids.ts';
+import { RetryPauses } from '../../base/pure/polling.ts';
+import { isOperational } from '../../base/system/failures.ts';
+import { Serial } from '../../base/system/serial.ts';
+import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
+import type { DatabaseRecord } from '../../cluster/catalog/records.ts';
+import { type Parts, STEP_MS } from '../../cluster/control/parts.ts';
+import type { Index } from '../../replication/raft/entry.ts';
+import type { DatabaseToken } from '../core/protocol.ts';
+import { recordsOf } from '../tables/databases.ts';
+import { caughtUpState, endOf } from './catch-up.ts';
+import { type Holding, holdingOf, notedPositions } from './proof.ts';
+import { readPositions } from './read-positions.ts';
+import type { PinStorage, SetAside } from './set-aside.ts';
+
+/** A tenure stores its positions within a second of a commit. */
+const QUIET_MS = 1500;
+
+const CATCH_UP_PAUSES = { pauseMs: QUIET_MS, pauseMsMax: 30_000 };
+
+/** A step that destroys the states of `group` before `index`. */
+export interface Demand {
+  readonly group: GroupId;
+  readonly index: Index;
+  /** The number of the first sample that was taken after the step had asked. */
+  readonly sample: number;
+}
+
+/** A state that the metadata database has had on this node. */
+interface Sample {
+  readonly number: number;
+  readonly group: GroupId;
+  readonly index: Index;
+  readonly positions: ReadonlyMap<DatabaseToken, Index>;
+  readonly isNoted: boolean;
+}
+
+/** The groups of a sample, each with its position. */
+type Placed = Map<GroupId, { readonly index: Index; readonly holding: Holding }>;
+
+/** Proves states of a volume, and says which steps they allow. */
+export class VolumePin {
+  readonly volume: string;
+  readonly setAside: SetAside;
+  /** The groups whose files are being set aside, or replaced after that. */
+  readonly frozen: Set<GroupId> = new Set();
+  /** The steps that were put off, by their groups. */
+  readonly demands: Map<GroupId, Demand> = new Map();
+  readonly #parts: Parts & PinStorage;
+  readonly #steps = new Serial();
+  readonly #catchUpPauses = new RetryPauses(CATCH_UP_PAUSES);
+  #proven: { readonly number: number; readonly groups: Placed } | null = null;
+  /** The sample that the files have yet to reach. */
+  #awaited: Sample | null = null;
+  #samples = 0;
+  /** Set while the pin is given up. No proof counts before the node has caught up. */
+  #givenUp: { hasCaughtUp: boolean } | null = null;
+  /** The last positions that were read, and since when the metadata has had them. */
+  #read: { readonly key: string; readonly positions: Sample['positions'] } | null = null;
+  #catchUpAt = Infinity;
+
+  constructor(parts: Parts & PinStorage, volume: string, setAside: SetAside) {
+    this.#parts = parts;
+    this.volume = volume;
+    this.setAside = setAside;
+  }
+
+  get metadata(): DatabaseRecord | undefined {
+    return this.#parts.agent.named.get(metadataDatabaseOf(this.volume))?.record;
+  }
+
+  get isGivenUp(): boolean {
+    return this.#givenUp !== null;
+  }
+
+  /** Whether the node holds something back, or has no consistent state. */
+  get isPressing(): boolean {
+    return this.demands.size > 0 || !this.setAside.isEmpty || this.isGivenUp;
+  }
+
+  get isSettled(): boolean {
+    return this.#proven !== null && !this.isPressing;
+  }
+
+  demand(group: GroupId, index: Index): Demand {
+    return { group, index, sample: this.#samples + 1 };
+  }
+
+  /** Whether the pinned state needs nothing that the step destroys. */
+  allows({ group, index, sample }: Demand): boolean {
+    if (this.metadata === undefined || this.isGivenUp) return true;
+    if (this.#proven === null) return false;
+    const pinned = this.#proven.groups.get(group);
+    // The metadata may have begun to name the group after an earlier sample.
+    return pinned === undefined ? this.#proven.number >= sample : pinned.index >= index;
+  }
+
+  /** Whether the next proof needs further entries of a group. */
+  awaits(group: GroupId): boolean {
+    if (this.#awaited === null) return group === this.metadata?.id;
+    return this.#place(this.#awaited).get(group)?.holding === 'awaited';
+  }
+
+  /** Call it when a group has been set aside or replaced. Only a later sample counts then. */
+  restart(): void {
+    this.#awaited = null;
+  }
+
+  /** Like `restart`, if the pinned state may be gone. */
+  forget(): void {
+    this.#proven = null;
+    this.restart();
+  }
+
+  /** Allows all steps, until the node has caught up. */
+  giveUp(): void {
+    this.#givenUp = { hasCaughtUp: false };
+    this.demands.clear();
+    this.forget();
+  }
+
+  /** Moves the pin if the files allow that. It never rejects for the state of the node. */
+  async advance(): Promise<void> {
+    const step = this.#steps.run(() => this.#advance());
+    await step.catch(this.#parts.scope.tolerate(isOperational));
+  }
+
+  /** The part of `advance` that needs no I/O, for a node that stops. */
+  advanceNow(): void {
+    if (!this.setAside.isEmpty || !this.#steps.isIdle) return;
+    const sample = this.#provenSample();
+    if (sample !== null) this.#adopt(sample);
+  }
+
+  /** Like `advance`, but also asks the leaders if that is needed. */
+  async settle(): Promise<void> {
+    const { clock, scope } = this.#parts;
+    if (this.#givenUp?.hasCaughtUp === false)
+      await this.#catchUp().catch(scope.tolerate(isOperational));
+    await this.advance();
+    if (this.isSettled || clock.now() < this.#catchUpAt) return;
+    await this.#noteCaughtUpState().catch(scope.tolerate(isOperational));
+    this.#catchUpAt = clock.now() + this.#catchUpPauses.next();
+    await this.advance();
+  }
+
+  async #catchUp(): Promise<void> {
+    const givenUp = this.#givenUp;
+    await this.#parts.agent.catchUp(STEP_MS);
+    const { metadata } = this;
+    if (metadata === undefined) return;
+    for (const record of this.#recordsWith(metadata)) await endOf(this.#parts, record);
+    if (givenUp !== null) givenUp.hasCaughtUp = true;
+  }
+
+  async #noteCaughtUpState(): Promise<void> {
+    const { files } = this.#parts;
+    const read = this.#read;
+    if (read === null) return;
+    const state = await caughtUpState(this.#parts, this.volume, [...read.positions.keys()]);
+    // The node may only have been behind.
+    await this.advance();
+    const { metadata } = this;
+    if (state === null || metadata?.id !== state.group || this.isSettled) return;
+    if (this.#sample() === null || this.#read !== read) return;
+    await this.setAside.run(() => files.saveNote(metadata.lineage, { kind: 'state', ...state }));
+    this.restart();
+  }
+
+  #recordsWith(metadata: DatabaseRecord): DatabaseRecord[] {
+    return [metadata, ...recordsOf(this.#parts.agent.catalog, this.volume).values()];
+  }
+
+  async #advance(): Promise<void> {
+    const { agent, groups, files, scope } = this.#parts;
+    const { metadata } = this;
+    if (metadata === undefined || scope.isStopped) return;
+    if (this.isPressing && this.#awaited === null) groups.wake(metadata.id);
+    if (!this.isPressing && !groups.hasReplayed(metadata.id)) return;
+    for (const { id } of this.#recordsWith(metadata)) await groups.learn(id);
+    const sample = this.#provenSample();
+    // An outdated catalog may lack the operation for which a group was set aside.
+    if (sample === null || (!this.setAside.isEmpty && !agent.isCurrent)) return;
+    await this.setAside.release();
+    // A snapshot may have come meanwhile.
+    if (!this.setAside.isEmpty || this.#provenSample() !== sample) return;
+    this.#adopt(sample);
+    if (!sample.isNoted && files.notes.has(metadata.lineage))
+      await this.setAside.run(() => files.removeNote(metadata.lineage));
+  }
+
+  /** Returns the awaited sample if the node has all of it. Takes a new one if that is no use. */
+  #provenSample(): Sample | null {
+    if (this.frozen.size > 0 || this.#givenUp?.hasCaughtUp === false) return null;
+    if (this.#awaited === null || this.#holdingOf(this.#awaited) === 'gone')
+      this.#awaited = this.#sample();
+    if (this.#awaited === null) return null;
+    const holding = this.#holdingOf(this.#awaited);
+    if (holding === 'held') return this.#awaited;
+    if (holding === 'gone') this.#awaited = null;
+    else
+      for (const [group, placed] of this.#place(this.#awaited))
+        if (placed.holding === 'awaited') this.#parts.groups.wake(group);
+    return null;
+  }
+
+  #adopt(sample: Sample): void {
+    this.#proven = { number: sample.number, groups: this.#place(sample) };
+    this.#awaited = null;
+    this.#givenUp = null;
+    for (const demand of this.demands.values())
+      if (this.allows(demand)) this.demands.delete(demand.group);
+  }
+
+  /** Returns the present state of the metadata, or null if this node lacks it. */
+  #sample(): Sample | null {
+    const { node, groups, files, clock } = this.#parts;
+    const { metadata } = this;
+    const machine = metadata && node.machines.get(metadata.id);
+    if (metadata === undefined || machine === undefined) return null;
+    const { id: group, begins, lineage } = metadata;
+    if (!groups.hasReplayed(group) || machine.applied < begins) return null;
+    const state = { group, index: machine.changedIndex, lastCommit: machine.replies.lastIndex };
+    const key = `${group} ${state.lastCommit}`;
+    if (this.#read?.key !== key) {
+      this.#read = { key, positions: readPositions(machine) };
+      this.#catchUpPauses.reset();
+      this.#catchUpAt = clock.now() + QUIET_MS;
+    }
+    const noted = notedPositions(files.notes.get(lineage), state);
+    const positions = noted ?? this.#read.positions;
+    return { ...state, number: ++this.#samples, positions, isNoted: noted !== null };
+  }
+
+  #holdingOf(sample: Sample): Holding {
+    const placed = this.#place(sample);
+    const holdings = placed
+      .values()
+      .map(({ holding }) => holding)
+      .toArray();
+    if (placed.size <= sample.positions.size || holdings.includes('gone')) return 'gone';
+    return holdings.includes('awaited') ? 'awaited' : 'held';
+  }
+
+  /** Leaves out the databases that the catalog no longer has. */
+  #place({ group, index: metadataIndex, positions }: Sample): Placed {
+    const { agent, groups } = this.#parts;
+    const records = recordsOf(agent.catalog, this.volume);
+    const placed: Placed = new Map();
+    const add = (record: DatabaseRecord | undefined, index: Index): void => {
+      if (record !== undefined)
+        placed.set(record.id, {
+          index,
+          holding: holdingOf(record, index, groups.rangeOf(record.id)),
+        });
+    };
+    if (this.metadata?.id === group) add(this.metadata, metadataIndex);
+    for (const [token, position] of positions) add(records.get(token), position);
+    return placed;
+  }
+}
