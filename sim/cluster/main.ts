@@ -19,6 +19,7 @@ const USAGE = `npm run sim:cluster -- [options]
   --from N        the first seed (default: derived from the current time)
   --clients A,B   leave out all other kinds of clients; clients.ts has their names
   --losses N      destroy a minority in N branches of each run (default: drawn from seed 1000000 on)
+  --recoveries N  recover N copies of a node's disk in each run with volumes (default: the same)
   --skip-views    do not compare the nodes' views of the catalog with full reads, which is slow
   --until-failure stop at the first violation
   --seed N        run one seed of one story twice, compare the traces, and print its plan
@@ -42,6 +43,7 @@ const { values, positionals } = parseArgs({
     seeds: { type: 'string' },
     from: { type: 'string' },
     losses: { type: 'string' },
+    recoveries: { type: 'string' },
     clients: { type: 'string' },
     'skip-views': { type: 'boolean', default: false },
     'until-failure': { type: 'boolean', default: false },
@@ -111,16 +113,18 @@ function single([story, ...others]: readonly Story[]): Story {
 
 function narrowedPlan(story: Story, seed: number): Plan {
   const losses = numberOf('losses');
+  const recoveries = numberOf('recoveries');
   return {
     skipsViews: values['skip-views'],
     ...planOf(story, seed),
     ...(losses !== null && { losses }),
+    ...(recoveries !== null && { recoveries }),
     ...(values.clients !== undefined && { clients: values.clients.split(',') }),
   };
 }
 
 function numberOf(
-  option: 'seconds' | 'draws' | 'seeds' | 'from' | 'seed' | 'losses',
+  option: 'seconds' | 'draws' | 'seeds' | 'from' | 'seed' | 'losses' | 'recoveries',
 ): number | null {
   const text = values[option];
   if (text === undefined) return null;

@@ -152,6 +152,8 @@ export interface Plan {
   readonly skipsViews?: boolean;
   /** At how many moments a branch of the run loses a minority for good. Default: none. */
   readonly losses?: number;
+  /** How many copies of a node's disk are recovered, if there are volumes. Default: none. */
+  readonly recoveries?: number;
   /** If set, no fault comes by chance. */
   readonly isScripted?: boolean;
   /** One of `PHASES`, in which nodes crash, or null. */

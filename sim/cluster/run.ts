@@ -4,6 +4,9 @@ import { shortenBudgets } from '../common/budgets.ts';
 import { banNondeterminism } from '../common/globals.ts';
 import { watchCatalogViews } from './catalog-views.ts';
 import { Cluster } from './cluster.ts';
+import { CopyTaker, type DiskCopy } from './consistent/copies.ts';
+import { RecoveryJudge, type Verdict } from './consistent/judge.ts';
+import { CopyRecovery } from './consistent/recovered.ts';
 import { undoIntercepts } from './intercept.ts';
 import { type Branch, BranchTaker } from './losses/branches.ts';
 import { SurvivorCheck } from './losses/survivors.ts';
@@ -43,14 +46,18 @@ export async function run(
 ): Promise<Report> {
   const world = new World(plan, print);
   world.onViolation = () => (world.isAbandoned = untilFailure);
-  const branches = await tell(story, world);
+  const { branches, copies } = await tell(story, world);
   for (const branch of branches) if (!world.isAbandoned) await follow(branch, world);
+  for (const copy of copies) if (!world.isAbandoned) await recoverAndJudge(copy, world);
   const { violations, counts, hash, now: ranMs } = world;
   return { violations, counts, hash, ranMs };
 }
 
-/** Runs the story itself, and returns the branches that were taken meanwhile. */
-async function tell(story: Story, world: World): Promise<readonly Branch[]> {
+/** Runs the story itself, and returns the branches and copies that were taken meanwhile. */
+async function tell(
+  story: Story,
+  world: World,
+): Promise<{ branches: readonly Branch[]; copies: readonly DiskCopy[] }> {
   const { plan } = world;
   using patches = isolate(world);
   const hasEras = plan.disasters.length > 0;
@@ -65,10 +72,11 @@ async function tell(story: Story, world: World): Promise<readonly Branch[]> {
   if (plan.teams !== undefined) patches.defer(watchMoves(cluster, states));
   patches.defer(undoIntercepts);
   const taker = plan.losses ? new BranchTaker(cluster, states) : null;
+  const copier = plan.recoveries ? new CopyTaker(cluster, states) : null;
   await world
     .run(story.script(cluster, states))
     .catch((error: unknown) => onUnhandled(world, error));
-  return taker?.branches ?? [];
+  return { branches: taker?.branches ?? [], copies: copier?.copies ?? [] };
 }
 
 /** Runs a branch in a world of its own, and adds its results to those of the story. */
@@ -87,6 +95,33 @@ async function follow(branch: Branch, origin: World): Promise<void> {
   for (const outcome of check.outcomes) origin.count(`losses: ${outcome}`);
   for (const { invariant, message } of world.violations)
     if (BRANCH_INVARIANTS.has(invariant)) origin.violate(invariant, `${loss}: ${message}`);
+}
+
+/** Recovers a copy in a world of its own, and adds the verdicts to the results of the story. */
+async function recoverAndJudge(copy: DiskCopy, origin: World): Promise<void> {
+  const world = origin.branch(copy.atMs, { hasArchive: false });
+  world.hasLostEntries = true;
+  world.note('copy', copy.description);
+  using patches = isolate(world);
+  const states = new States();
+  patches.defer(states.watch(world, () => true));
+  patches.defer(undoIntercepts);
+  const recovery = new CopyRecovery(copy, new Cluster(world), states);
+  const verdicts: Verdict[] = [copy.isBehind ? 'copies while behind' : 'copies while keeping up'];
+  const judged = recovery.run(origin.plan.hasArchive).then((result) => {
+    verdicts.push(...('kind' in result ? [result] : new RecoveryJudge(copy, result).verdicts()));
+  });
+  await world.run(judged).catch((error: unknown) => onUnhandled(world, error));
+  origin.note('copy', `ends with the trace ${world.hash}`);
+  for (const { invariant, message } of world.violations)
+    if (invariant === 'running') verdicts.push({ kind: 'a failure of the node', text: message });
+  for (const verdict of verdicts) {
+    origin.count(
+      `consistent: ${typeof verdict === 'string' ? verdict : `FAILED, ${verdict.kind}`}`,
+    );
+    if (typeof verdict !== 'string')
+      origin.violate('recovery', `${copy.description}: ${verdict.kind}: ${verdict.text}`);
+  }
 }
 
 /** Gives the thread to one world, until the result is disposed. */

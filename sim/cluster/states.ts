@@ -75,6 +75,8 @@ export class States {
   onNew: (group: number, state: Seen, pages: BaseFile) => void = () => {};
   /** Called for each node that reaches a state, in its process. */
   onReached: (group: number, state: Seen) => void = () => {};
+  /** Like `onReached`, for checks that run beside those of a story. */
+  readonly observers: ((group: number, state: Seen, pages: BaseFile) => void)[] = [];
   #groups = new Map<number, Map<number, Seen>>();
   /** The states of the clusters that have ended, by the beginning of their ids. */
   readonly #past = new Map<string, States>();
@@ -208,6 +210,7 @@ export class States {
       const seen = states.get(index) as Seen;
       if (seen !== known) this.onNew(group, seen, pages);
       this.onReached(group, seen);
+      for (const observe of this.observers) observe(group, seen, pages);
       for (const clock of reachedBy) seen.reachedBy.add(clock);
     } catch (error) {
       // Another node records the state.

@@ -8,6 +8,9 @@ import type { States } from './states.ts';
 /** How many branches a run has, if it has any. */
 const LOSSES = 3;
 
+/** How many copies of a disk are recovered in a run, if any are. */
+const RECOVERIES = 2;
+
 const BROAD_WEIGHT = 10;
 
 /** A kind of run. Its name and a seed determine a run, whatever other stories exist. */
@@ -28,7 +31,11 @@ export type PlanChanges = Partial<Plan> | ((draw: Draw, plan: Plan) => Partial<P
 /** Returns the plan that a story has with a seed. */
 export function planOf(story: Story, seed: number): Plan {
   const randomness = new Randomness(seed);
-  const plan = story.plan(seed, randomness.stream(STREAM.plan, 0));
+  const isDrawn = seed >= FIRST_SEED && randomness.stream(STREAM.plan, 20).percent(25);
+  const plan = {
+    ...((isDrawn || story.name.startsWith('recovery/')) && { recoveries: RECOVERIES }),
+    ...story.plan(seed, randomness.stream(STREAM.plan, 0)),
+  };
   if (seed < FIRST_SEED) return plan;
   const draw = randomness.stream(STREAM.plan, 1);
   const losses = draw.pick([0, LOSSES]);

@@ -48,6 +48,7 @@ export type Invariant =
   | 'placement'
   | 'pods'
   | 'recorded'
+  | 'recovery'
   | 'replica'
   | 'reports'
   | 'restored'
@@ -154,8 +155,8 @@ export class World {
   }
 
   /** Returns a world without machines or faults that goes on from an earlier time of this one. */
-  branch(atMs: number): World {
-    const world = new World({ ...this.plan, roles: [] }, this.#print);
+  branch(atMs: number, changes: Partial<Plan> = {}): World {
+    const world = new World({ ...this.plan, ...changes, roles: [] }, this.#print);
     world.events.now = atMs;
     world.isWorking = false;
     world.hasLostEntries = this.hasLostEntries;
