@@ -27,10 +27,9 @@ export class Era {
   readonly #worker: Machine;
   /** Whether the survivor gets no packets of a group now. */
   readonly #starved = new Map<GroupId, boolean>();
-  /** The groups that were starved, and may not have caught up. */
+  /** The groups that were starved, and have not caught up since. */
   readonly #behind = new Set<GroupId>();
   readonly #historyCut = new CleanupStack();
-  #hasGaps = false;
 
   constructor(scene: AttachScene, model: RecoveryModel) {
     const [worker, survivor] = scene.draw.shuffle(scene.hosts) as [Machine, Machine];
@@ -77,7 +76,6 @@ export class Era {
   async feed(group: GroupId): Promise<void> {
     const { world } = this.scene;
     world.note('script', `feeds ${group}`);
-    this.#hasGaps ||= world.plan.trailingBytes === 0;
     this.#starved.set(group, false);
     await world.sleep(3000);
   }
@@ -85,7 +83,6 @@ export class Era {
   /** Deletes the survivor's history of a group, as a lack of space does. */
   async prune(group: GroupId): Promise<void> {
     const { history } = this.scene.partsOf(this.survivor).node;
-    this.#hasGaps = true;
     await this.survivor.ask(() => Promise.resolve(history.giveUp(group, 'the disk is full')));
     // A checkpoint of any group makes the deletion durable.
     this.survivor.disk.keepNames(`${DATA}/history`, this.scene.world.now);
@@ -103,13 +100,16 @@ export class Era {
   /** Waits for the survivor, and tells the model what it has whole. */
   async settle(): Promise<void> {
     await this.scene.world.sleep(SYNCED_MS);
+    for (const group of this.#behind)
+      if (this.#starved.get(group) === false && this.#hasCaughtUp(group))
+        this.#behind.delete(group);
     for (const subject of SUBJECTS) {
       const groups = this.groupsOf(subject);
       const known = this.groupsOf(subject, this.survivor);
       const hasAll = groups.every((group) => known.includes(group) && !this.#behind.has(group));
       // A catalog that is behind may lack both the creation and the drop.
       const isWhole = groups.length > 0 ? hasAll : !this.#behind.has(CLUSTER_GROUP);
-      if (isWhole) this.subjects.model.onSafe(subject);
+      if (isWhole) this.subjects.model.onCaughtUp(subject);
     }
   }
 
@@ -118,6 +118,14 @@ export class Era {
     return [...this.scene.partsOf(machine).agent.catalog.databases.values()]
       .filter((one) => one.name !== null && (volumeOf(one) ?? one.name).startsWith(subject))
       .map(({ id }) => id);
+  }
+
+  /** Whether the survivor has applied the last entry that any node has. */
+  #hasCaughtUp(group: GroupId): boolean {
+    const { clock } = this.scene.partsOf(this.survivor);
+    const last = this.scene.states.of(group).at(-1);
+    const isSynced = last !== undefined && last.seenMs <= this.scene.world.now - SYNCED_MS / 2;
+    return isSynced && last.reachedBy.has(clock);
   }
 
   #isStarved(group: GroupId): boolean {
@@ -140,8 +148,7 @@ export class Era {
     for (const one of SUBJECTS) states.set(one, await readSubject(scene, survivor, one));
     if (VOLUMES.every((volume) => states.get(volume) === null)) scene.model.forgetTenures();
     const reports = survivor.running?.node.databases.recoveryLosses ?? [];
-    for (const broken of model.judge({ states, reports, hasGaps: this.#hasGaps }))
-      world.violate('restored', broken);
+    for (const broken of model.judge({ states, reports })) world.violate('restored', broken);
     for (const text of reports) world.count(`recovery: ${text.split(' ').slice(3, 5).join(' ')}`);
     for (const [subject, state] of states) {
       if (typeof state === 'string' || (state !== null && !model.hasHad(subject, state)))

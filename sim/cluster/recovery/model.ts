@@ -3,8 +3,8 @@
  *
  * - Each database and volume continues from a state that it once had.
  * - That state is no older than the last one that the survivor or the archive had whole.
- * - If the survivor's history has gaps, or it has only a part of a new volume, no such state may
- *   be left. `status` then says so.
+ * - A new volume of which the survivor has only a part is left out, and `status` says so.
+ * - `status` reports no loss of a subject of which the survivor had every change.
  * - `status` also names volumes that were restored together, and no longer are.
  * - Afterwards, a restore or an undo is refused, or gives a state that the volume once had.
  */
@@ -16,11 +16,13 @@ import { viewOf } from '../../volume/view.ts';
 /** The files of a volume, the rows of a database, or null if there is none. */
 export type SubjectState = Folder | readonly number[] | null;
 
+/** What a client finds of a volume that a recovery has left out. */
+export const LEFT_OUT = 'a refusal to mount';
+
 /** What a recovered cluster has. A text says why a state cannot be read. */
 export interface RecoveredStates {
   readonly states: ReadonlyMap<string, SubjectState | string>;
   readonly reports: readonly string[];
-  readonly hasGaps: boolean;
 }
 
 /** The states of one database or volume since the last recovery. */
@@ -38,6 +40,8 @@ export class RecoveryModel {
   readonly #restores: ReadonlyMap<string, number>[] = [];
   /** All states, also those from before earlier recoveries. */
   readonly #ever: (readonly [subject: string, state: SubjectState])[] = [];
+  /** The subjects of which the survivor has every change. */
+  readonly #current = new Set<string>();
 
   constructor(subjects: readonly string[]) {
     for (const subject of subjects) this.reset(subject, null);
@@ -51,12 +55,14 @@ export class RecoveryModel {
   /** A subject begins anew with this state. */
   reset(subject: string, state: SubjectState): void {
     this.#ever.push([subject, state]);
+    this.#current.delete(subject);
     this.#pasts.set(subject, { states: [state], present: 0, safe: 0 });
   }
 
   /** An operation has begun that leads to these states. */
   onBegun(states: ReadonlyMap<string, SubjectState>): void {
     this.#ever.push(...states);
+    for (const subject of states.keys()) this.#current.delete(subject);
     const places = new Map<string, number>();
     for (const [subject, state] of states)
       places.set(subject, this.#pastOf(subject).states.push(state) - 1);
@@ -75,25 +81,35 @@ export class RecoveryModel {
     past.safe = past.present;
   }
 
+  /** The survivor has the present state whole. */
+  onCaughtUp(subject: string): void {
+    const { states, present } = this.#pastOf(subject);
+    this.onSafe(subject);
+    if (present === states.length - 1) this.#current.add(subject);
+  }
+
+  /** An operation may change a subject without giving it another state. */
+  onTouched(subject: string): void {
+    this.#current.delete(subject);
+  }
+
   hasHad(subject: string, found: SubjectState | string): boolean {
     return this.#ever.some((one) => one[0] === subject && textOf(one[1]) === textOf(found));
   }
 
   /** Yields the broken promises. */
-  *judge({ states, reports, hasGaps }: RecoveredStates): Generator<string> {
+  *judge({ states, reports }: RecoveredStates): Generator<string> {
     const about = (subject: string): string =>
       reports.filter((it) => it.split(' ')[2]?.startsWith(subject)).join();
     const placesOf = new Map<string, number[]>();
     for (const [subject, found] of states) {
       const { states: all, safe } = this.#pastOf(subject);
-      const places = all.flatMap((state, at) => (textOf(state) === textOf(found) ? at : []));
+      const text = textOf(found === LEFT_OUT && about(subject) !== '' ? null : found);
+      const places = all.flatMap((state, at) => (textOf(state) === text ? at : []));
       placesOf.set(subject, places);
+      if (this.#current.has(subject) && about(subject) !== '')
+        yield `${subject} was current on the survivor, which reports: ${about(subject)}`;
       if (places.some((at) => at >= safe)) continue;
-      const isExcused =
-        places.length > 0
-          ? hasGaps && about(subject).includes('had no copy')
-          : (hasGaps || all.includes(null, safe)) && about(subject).includes('different times');
-      if (isExcused) continue;
       const kind = places.length > 0 ? `its state ${places.at(-1)}` : 'a state that it never had';
       yield (
         `${subject} has ${kind}, and ${safe} of ${all.length} was safe. ` +
@@ -105,11 +121,7 @@ export class RecoveryModel {
         placesOf.get(one)?.every((it) => it < at),
       );
       const isKept = [...restore].some(([one, at]) => (placesOf.get(one)?.[0] ?? -1) >= at);
-      if (
-        before !== undefined &&
-        isKept &&
-        !/restore|different times|only a part/.test(about(before[0]))
-      )
+      if (before !== undefined && isKept && !/restore|only a part/.test(about(before[0])))
         yield `only ${before[0]} is from before a restore, and nothing says so`;
     }
   }

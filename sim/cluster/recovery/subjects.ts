@@ -13,7 +13,7 @@ import { type Program, unlink, upload } from '../blobs/programs.ts';
 import type { Machine } from '../machine.ts';
 import { append, fileWith, idsIn, upload as uploadOf } from '../rows.ts';
 import { firstFolder, localFolder } from '../volume/folders.ts';
-import type { RecoveryModel, SubjectState } from './model.ts';
+import { LEFT_OUT, type RecoveryModel, type SubjectState } from './model.ts';
 import { commit } from './volume.ts';
 
 /** The subjects that are volumes. */
@@ -162,6 +162,7 @@ export class Subjects {
   async write(volume: string, programs: readonly Program[]): Promise<void> {
     const scene = this.#scene;
     const contents = scene.model.contentsOf(volume);
+    this.model.onTouched(volume);
     let holder = scene.holderOf(volume);
     if (holder === null) {
       contents.expectRecovered(new Set([this.model.stateOf(volume) as Folder]));
@@ -215,7 +216,7 @@ async function readFiles(volumes: Volumes, volume: string): Promise<Folder | str
   await using attachment = await volumes.attachments
     .attach(volume, { signal, wait: true })
     .catch(nullIf('invalid-request'));
-  if (attachment === null) return 'a refusal to mount';
+  if (attachment === null) return LEFT_OUT;
   const { store } = attachment;
   const reading = store.start().then((it) => new SimulatedKernel(store, it, () => 0n).readAll());
   return await reading.catch(messageOf);
