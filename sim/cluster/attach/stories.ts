@@ -146,7 +146,8 @@ export const ATTACH_STORIES: readonly Story[] = [
   storyOf('attach/archive', restoreCluster, { roles: voters(1), hasArchive: true }),
 ];
 
-function storyOf(
+/** Returns a story whose script uses attached volumes. */
+export function storyOf(
   name: string,
   tell: (scene: AttachScene) => Promise<unknown>,
   ...changes: readonly PlanChanges[]

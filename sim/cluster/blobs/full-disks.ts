@@ -16,7 +16,7 @@ import { missUploads } from './scripts.ts';
 const MIB = 1_048_576;
 
 /** A node with this much free space takes entries, but no blobs. */
-const NO_BLOBS_BYTES = FREE_BYTES.temporary - MIB;
+export const NO_BLOBS_BYTES: number = FREE_BYTES.temporary - MIB;
 
 /** Long enough for all nodes to measure their disks, and for history to give way. */
 const SETTLE_MS = 12_000;
@@ -185,8 +185,8 @@ export async function compactOldFiles(scene: BlobScene): Promise<void> {
 }
 
 /** Another program takes or frees disk space. */
-async function leaveFree(
-  { world }: BlobScene,
+export async function leaveFree(
+  { world }: Pick<BlobScene, 'world'>,
   machines: readonly Machine[],
   bytes: number,
 ): Promise<void> {

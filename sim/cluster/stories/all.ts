@@ -7,6 +7,7 @@ import { BLOB_STORIES } from '../blobs/stories.ts';
 import { CHECKPOINT_STORIES } from '../checkpoints/stories.ts';
 import { CLAIMS_STORIES } from '../claims/stories.ts';
 import { CLONE_STORIES } from '../clones/story.ts';
+import { CONSISTENT_STORIES } from '../consistent/stories.ts';
 import { CROWDED_STORIES } from '../crowded/story.ts';
 import { DISK_STORIES } from '../disks/story.ts';
 import { FAILOVER_STORIES } from '../failover/stories.ts';
@@ -42,6 +43,7 @@ export const STORIES: readonly Story[] = [
   ...FAILOVER_STORIES,
   ...ERA_STORIES,
   ...RECOVERY_STORIES,
+  ...CONSISTENT_STORIES,
   ...SURVIVOR_STORIES,
   ...ARCHIVE_STORIES,
   BROWSE_STORY,

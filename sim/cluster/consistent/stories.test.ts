@@ -1,0 +1,10 @@
+// Tier: long
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { checkStories } from '../search/checks.suite.ts';
+
+test('the disk of a node that is behind gives a whole state, and the printed one', async () => {
+  assert.match(await checkStories('consistent/'), /consistent: copies while behind/);
+});
