@@ -32,7 +32,7 @@ function claiming({ electionTimeoutMs = 1000, ...options } = {}) {
     new Promise((resolve, reject) => void list.push({ ...fields, resolve, reject }));
   const table = { change: (changes) => pend(requests, { changes, wasClaimed: isClaimed() }) };
   const agent = { catalog: catalogWith(3, null), until: (holds) => pend(waits, { holds }) };
-  const node = { id: 'a', electionTimeoutMs };
+  const node = { id: 'a', electionTimeoutMs, writeBarrier: { refusal: () => null } };
   const held = new HeldTenure(
     { agent, catalog: { leader: () => facts.leader }, clock, node, scope, table, watch },
     {

@@ -86,6 +86,8 @@ export class HeldTenure {
   check(): QuorliteError | null {
     const { catalog, clock, node, scope } = this.#parts;
     const { cutOffMs, isDiskHanging, onHangingDisk } = this.#options;
+    const refusal = node.writeBarrier.refusal();
+    if (refusal !== null) return refusal;
     const hangs = isDiskHanging();
     if (hangs && onHangingDisk === 'resign') {
       // The next tenure must not wait for a process that may be stuck in the disk.

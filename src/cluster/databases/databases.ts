@@ -75,8 +75,12 @@ export class NodeDatabases implements DatabaseRegistry {
     this.#ports = ports;
     this.#logins = users;
     this.users = new CatalogUsers(users, ports.random, () => {
-      const { table, agent } = this.#entered;
-      return { table, catchUp: (timeoutMs) => agent.catchUp(timeoutMs) };
+      const { table, agent, node } = this.#entered;
+      return {
+        table,
+        barrier: node.writeBarrier,
+        catchUp: (timeoutMs) => agent.catchUp(timeoutMs),
+      };
     });
     this.#names = {
       clock: ports.clock,

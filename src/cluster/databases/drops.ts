@@ -38,10 +38,11 @@ export async function dropDatabase(
 
 /** Makes the nodes delete the dropped databases of a name. @throws {QuorliteError} if none */
 export async function eraseDropped(
-  { agent, table, operations }: LoadParts,
+  { agent, node, table, operations }: LoadParts,
   name: string,
   timeoutMs: number,
 ): Promise<void> {
+  await node.writeBarrier.pass();
   await operations.settle([name], timeoutMs);
   const { rowsAffected } = await table.change(erase(name), timeoutMs);
   if (rowsAffected > 0) return agent.tryCatchUp(timeoutMs);

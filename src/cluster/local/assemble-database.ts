@@ -14,9 +14,11 @@ import {
 } from '../../database/requests/replicated-database.ts';
 import type { DatabaseStatus } from '../../database/requests/request.ts';
 import { Verification } from '../../database/requests/verify.ts';
+import type { WriteBarrier } from '../../database/requests/write-barrier.ts';
 import { WriteService } from '../../database/requests/write.ts';
 import type { Group } from '../../replication/host/groups/group.ts';
 import type { Usage } from '../../replication/host/groups/usage.ts';
+import { CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
 import type { OpenedNode } from '../../replication/host/open-node.ts';
 import { rpcOver } from '../../replication/peer/rpc.ts';
 import { readsByText } from '../../sqlite/execute/reads-by-text.ts';
@@ -40,6 +42,7 @@ export interface DatabaseHost {
 export interface NodeContents {
   readonly blobs: NodeBlobs;
   readonly wholeCopies: WholeCopies;
+  readonly writeBarrier: WriteBarrier;
   readonly damageOf: (group: GroupId) => string | null;
 }
 
@@ -56,7 +59,8 @@ export function assembleDatabase(
   // How long a request waits for a leader. This is long enough for an election to finish.
   const leaderWaitMs = 3 * electionTimeoutMs;
   const self = (): NodeId => host.self.id;
-  const common = { self, replica, rpc, clock, random, limits };
+  const barrier = group.id === CLUSTER_GROUP ? undefined : contents.writeBarrier;
+  const common = { self, replica, rpc, clock, random, limits, barrier };
   const verifyBlobs = (): Promise<void> =>
     contents.blobs.verify(group.id, () => machine.pinPages());
   const knownDamage = (): string | null => contents.damageOf(group.id);

@@ -30,6 +30,7 @@ import type { ReplicatedDatabase } from '../../database/requests/replicated-data
 import { type ReplicatedPart, replicatedPart } from '../../database/requests/replicated-part.ts';
 import { type NodeReport, reportOf, type ReportParts } from '../../database/requests/report.ts';
 import type { DatabaseStatus } from '../../database/requests/request.ts';
+import { WriteBarrier } from '../../database/requests/write-barrier.ts';
 import { RELEASE_FORMAT } from '../../database/state/entry.ts';
 import { SharedSqlite } from '../../database/state/shared-sqlite.ts';
 import type { WorkerPool } from '../../database/workers/pool.ts';
@@ -78,6 +79,7 @@ export class DatabaseNode {
   readonly history: HistoryStore;
   readonly blobs: NodeBlobs;
   readonly rules: DatabaseRules;
+  readonly writeBarrier: WriteBarrier = new WriteBarrier();
   readonly formerChanges: FormerChanges;
   /** A replaceable callback for the nodes with a group's earlier changes. Null if unknown. */
   formerOf: (group: GroupId) => FormerNodes | null = () => null;

@@ -3,6 +3,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 
 import { Sfc32 } from '../../base/pure/prng.ts';
+import { WriteBarrier } from '../../database/requests/write-barrier.ts';
 import type { Change } from '../catalog/ask.ts';
 import { SortedMap } from '../catalog/sorted-map.ts';
 import type { CatalogTable } from '../catalog/table.ts';
@@ -15,6 +16,7 @@ const TIMEOUT_MS = 1000;
 class FakeCatalog {
   readonly database = new DatabaseSync(':memory:');
   readonly users: CatalogUsers = new CatalogUsers(new Users([]), new Sfc32(1, 1), () => ({
+    barrier: new WriteBarrier(),
     table: {
       change: (changes: readonly Change[]) => this.#change(changes),
     } as unknown as CatalogTable,

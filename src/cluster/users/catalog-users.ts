@@ -4,6 +4,7 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import { mergePatch } from '../../base/pure/merge-patch.ts';
 import { hexadecimal, type Random } from '../../base/pure/prng.ts';
 import { isOperational, nullIf } from '../../base/system/failures.ts';
+import type { WriteBarrier } from '../../database/requests/write-barrier.ts';
 import type { Change } from '../catalog/ask.ts';
 import { SortedMap } from '../catalog/sorted-map.ts';
 import type { CatalogTable } from '../catalog/table.ts';
@@ -24,6 +25,7 @@ type Row = readonly [name: string, document: string];
 /** The catalog operations that `CatalogUsers` uses. */
 export interface UsersParts {
   readonly table: CatalogTable;
+  readonly barrier: WriteBarrier;
   /** Waits until this node's copy of the catalog is up to date, and reloads the users from it. */
   readonly catchUp: (timeoutMs: number) => Promise<void>;
 }
@@ -115,7 +117,8 @@ export class CatalogUsers implements UserDirectory {
     timeoutMs: number,
     change: (old: string | null) => User | null,
   ): Promise<UserInfo> {
-    const { table, catchUp } = this.#parts();
+    const { table, barrier, catchUp } = this.#parts();
+    await barrier.pass();
     for (let tries = 0; tries < TRIES_MAX; tries++) {
       await catchUp(timeoutMs);
       const before = this.#documents.get(username) ?? null;

@@ -47,6 +47,7 @@ import {
 import { NO_BOUNDS, type ReadRequest } from './request.ts';
 import { forwardedReadError, otherReader } from './sick-disk.ts';
 import { rejectIfOverloaded, tryAgain } from './waiting.ts';
+import type { WriteBarrier } from './write-barrier.ts';
 import type { WrittenReply } from './write.ts';
 
 /**
@@ -115,6 +116,7 @@ export interface ReadsOptions {
   /** Whether another node's disk is known to be sick. */
   readonly isSick?: (id: NodeId) => boolean;
   readonly usage?: Usage | undefined;
+  readonly barrier?: WriteBarrier | undefined;
   /** Returns the milliseconds since the last contact with a leader. */
   leaderContactAgeMs(): number;
 }
@@ -338,7 +340,12 @@ export class ReadService {
   }
 
   #strong(request: ReadRequest, deadline: number, leaderDeadline: number, open: OpenRead): void {
-    const { replica } = this.#options;
+    const { replica, barrier } = this.#options;
+    // Even an entry without changes gives the log a digest that no other copy of it has.
+    if (barrier?.isOpen === false && !replica.isChain) {
+      this.#linearizable(request, deadline, open);
+      return;
+    }
     replica.propose({
       run: null,
       deadline,

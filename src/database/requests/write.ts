@@ -39,6 +39,7 @@ import {
   unknownOutcome,
 } from './outcome-errors.ts';
 import { rejectIfOverloaded, tryAgain } from './waiting.ts';
+import { WriteBarrier } from './write-barrier.ts';
 
 const COMMIT_LOST =
   'the transaction was rolled back, because its leader was lost or too slow. ' +
@@ -85,6 +86,7 @@ export class WriteService {
   readonly #rpc: Rpc;
   readonly #clock: Clock;
   readonly #machine: Pick<DatabaseEngine, 'execute' | 'fullDisk'>;
+  readonly #barrier: WriteBarrier;
   readonly #refusalOf: (work: Work) => QuorliteError | null;
   readonly #expiryOf: (key: RequestKey) => QuorliteError | null;
   readonly #self: () => NodeId;
@@ -103,6 +105,7 @@ export class WriteService {
     readonly refusalOf?: (work: Work) => QuorliteError | null;
     /** Returns the error for a key whose client must begin a new session, or null. */
     readonly expiryOf?: (key: RequestKey) => QuorliteError | null;
+    readonly barrier?: WriteBarrier | undefined;
     readonly limits: TransactionLimits;
   }) {
     this.#replica = options.replica;
@@ -111,6 +114,7 @@ export class WriteService {
     this.#machine = options.machine;
     this.#refusalOf = options.refusalOf ?? (() => null);
     this.#expiryOf = options.expiryOf ?? (() => null);
+    this.#barrier = options.barrier ?? new WriteBarrier();
     this.#self = options.self;
     this.#open = new OpenTransactions({
       ...options,
@@ -134,9 +138,7 @@ export class WriteService {
       return;
     }
     if (this.#replica.isLeader) {
-      const refusal = this.#refusalOf(write.work);
-      if (refusal === null) this.#propose(write, settle);
-      else settle.reject(refusal);
+      this.#admit(write, settle);
       return;
     }
     const { leader } = this.#replica.leadership;
@@ -147,6 +149,18 @@ export class WriteService {
     } else {
       this.#forward(leader, write, settle);
     }
+  }
+
+  /** Proposes a write on the leader, unless it must wait or is refused. */
+  #admit(write: OutgoingWrite, settle: Settle<WrittenReply>): void {
+    const delay = this.#barrier.delay();
+    if (delay !== null) {
+      void delay.then(() => this.write(write, settle));
+      return;
+    }
+    const refusal = this.#barrier.refusal() ?? this.#refusalOf(write.work);
+    if (refusal === null) this.#propose(write, settle);
+    else settle.reject(refusal);
   }
 
   #propose(write: OutgoingWrite, settle: Settle<WrittenReply>): void {
@@ -205,7 +219,7 @@ export class WriteService {
     const lacksSpace = this.#confined.has(held.state) && !this.#fitsFullDisk(write);
     const refusal = lacksSpace
       ? errorOf({ kind: 'refused', reason: 'disk-full', leader: null })
-      : this.#refusalOf(write.work);
+      : (this.#barrier.refusal() ?? this.#refusalOf(write.work));
     if (refusal !== null) {
       this.#open.end(held, 'the previous request in the transaction failed');
       this.#rollBack(held.state);
