@@ -21,6 +21,7 @@ import { type Access, EncryptedStore } from './encrypted-store.ts';
 import { ARCHIVE_FORMAT } from './keys.ts';
 import { Outdated } from './log-writer.ts';
 import type { Compress, Output } from './objects.ts';
+import type { SetBackWatch } from './set-back.ts';
 import { ArchiveSharing } from './sharing.ts';
 import { Sources } from './sources.ts';
 import { withDeadlines } from './store.ts';
@@ -40,6 +41,9 @@ const WRITE_MS = 1000;
 
 /** How often the writer looks for new entries, and other nodes whether they have become it. */
 const LOOK_MS = 200;
+
+/** The same, while writes wait for the first writer after a start. */
+const FIRST_LOOK_MS = 20;
 
 /** How many groups are woken or asked for at the same time, and how many bases are uploaded. */
 const ASKING_MAX = 16;
@@ -95,6 +99,8 @@ export interface ArchiveStatus {
 export class Archiver {
   /** A replaceable callback for each time that the archive may have become another cluster's. */
   checkTakeover: () => Promise<void> = () => Promise.resolve();
+  /** Must be set before `run`. */
+  setBack: SetBackWatch | null = null;
   readonly #options: ArchiverOptions;
   #parts: Parts | null = null;
   #writer: ArchiveWriter | null = null;
@@ -163,6 +169,7 @@ export class Archiver {
         pauses.reset();
         isRefused = false;
       } catch (error) {
+        if ((await this.setBack?.onFailure(error)) === true) this.#dropWriter();
         if (hasCode(error, 'wrong-cluster')) await this.checkTakeover();
         // An earlier attempt, or the previous leader, may have written the object after all.
         if (error instanceof Outdated) this.#dropWriter();
@@ -211,7 +218,7 @@ export class Archiver {
       this.#loss = null;
       this.#teams = null;
       this.#sharing?.forget();
-      return LOOK_MS;
+      return this.setBack?.isAwaited === true ? FIRST_LOOK_MS : LOOK_MS;
     }
     this.#teams ??= new TeamWatch(shared.parts);
     await this.#teams.look();
@@ -249,6 +256,7 @@ export class Archiver {
     });
     if (this.#writer === writer) this.#stuckSince = Infinity;
     if (writer.isWhole) this.#loss = null;
+    if (writer.isWhole) this.setBack?.onArchiveWhole();
     return outcome;
   }
 
@@ -260,6 +268,7 @@ export class Archiver {
     const isLeading = (): boolean => node.isLeader && catalog.status().term === term;
     const store = withDeadlines(this.#options.store, clock);
     const format = this.#format;
+    const setBack = must(this.setBack, () => 'The archiver has no SetBackWatch');
     const log = await takeOver(parts, {
       ...this.#options,
       format,
@@ -267,6 +276,7 @@ export class Archiver {
       cluster,
       isLeading,
       onLoss,
+      compare: (manifest, notes) => setBack.compare(manifest, notes, shared.sources),
     });
     const owner = log.manifest.cluster;
     if (owner !== null && owner !== cluster) node.host.identity.onTakeover();

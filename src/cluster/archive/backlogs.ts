@@ -15,7 +15,6 @@ import { type Parts, STEP_MS } from '../control/parts.ts';
 import {
   type BaseState,
   type EntriesState,
-  type LocalLog,
   NEW_BACKLOG,
   nextWork,
   NO_BASE,
@@ -24,6 +23,7 @@ import {
 } from './backlog.ts';
 import { withNamedBlobs } from './blobs/entry-blobs.ts';
 import { type ArchiveBlobUpkeep, NeedsBlobFormat } from './blobs/upkeep.ts';
+import { localLogOf } from './local-log.ts';
 import { type Archived, type End, groupOf, lastSpanOf, type Manifest } from './manifest.ts';
 import { type BaseAt, type Entries, entriesAfter, type Sources } from './sources.ts';
 
@@ -174,7 +174,7 @@ export class Backlogs {
         this.#active.delete(followed);
         continue;
       }
-      const local = this.#localLog(group);
+      const local = localLogOf(this.#shared.parts, group);
       const due = nextWork(followed, { archived, local, now, wornMs });
       const since = followed.behindSince ?? this.#turnedAt;
       followed.behindSince = since;
@@ -188,24 +188,6 @@ export class Backlogs {
     this.#turnedAt = now;
     this.#wornMs = wornMs;
     return ready.sort((a, b) => a.since - b.since);
-  }
-
-  #localLog(group: GroupId): LocalLog {
-    const { node, agent } = this.#shared.parts;
-    const { opened, machines, held } = node;
-    if (agent.accessTo(group) !== held.get(group)) {
-      // While the group moves to or from this node, no report of its log is kept.
-      if (held.has(group)) return { kind: 'absent' };
-      return { kind: 'elsewhere', lastIndex: opened.host.groups.endElsewhere(group).index };
-    }
-    const replica = opened.host.groups.replica(group);
-    if (replica === null)
-      return { kind: 'asleep', lastIndex: opened.host.groups.closedLastIndex(group) };
-    const machine = machines.get(group);
-    if (machine === undefined || machine.recorder === null || replica.isOutside)
-      return { kind: 'absent' };
-    const isInTouch = replica.leadership.leader !== null && !replica.damaged;
-    return { kind: 'awake', last: machine.recorder.last, applied: machine.applied, isInTouch };
   }
 
   #start(followed: Followed, work: Exclude<Work, { kind: 'add' }>): void {
@@ -231,7 +213,7 @@ export class Backlogs {
     const archived = this.#manifest.databases[followed.key];
     if (archived?.ending !== null) return true;
     try {
-      const local = this.#localLog(followed.group);
+      const local = localLogOf(this.#shared.parts, followed.group);
       const now = this.#shared.parts.clock.now();
       const due = nextWork(followed, { archived, local, now, wornMs: this.#wornMs });
       const work = due.find((one) => one.kind === kind);
@@ -255,7 +237,7 @@ export class Backlogs {
       const entries = await sources.entries(followed.group, after);
       if (entries.rest === 'gap') this.#noteGap(followed, database, after);
       else if (entries.blocks.length === 0 && entries.rest === 'none') {
-        const local = this.#localLog(followed.group);
+        const local = localLogOf(this.#shared.parts, followed.group);
         const isSame = local.kind === 'awake' && local.last.digest === after.digest;
         const sameThrough = isSame ? local.applied : applied;
         followed.entries = { kind: 'checked', askAt: clock.now() + POLL_MS, sameThrough };
@@ -338,7 +320,8 @@ export class Backlogs {
   /** Returns how far a group on other nodes is applied, with the entries that change nothing. */
   async #appliedElsewhere(group: GroupId): Promise<Index | null> {
     const access = this.#shared.parts.agent.accessTo(group);
-    if (access === undefined || this.#localLog(group).kind !== 'elsewhere') return null;
+    if (access === undefined || localLogOf(this.#shared.parts, group).kind !== 'elsewhere')
+      return null;
     return await access.use(async (database) => {
       await database.caughtUp(STEP_MS);
       return database.status().commitIndex;

@@ -10,13 +10,13 @@ import type { Catalog, DatabaseRecord } from '../catalog/records.ts';
 import { namesIn } from '../history/holders.ts';
 import { settingsAnew } from '../history/publish.ts';
 import { type Archived, groupOf, keyOf, type Manifest, type Step } from './manifest.ts';
-import { copied } from './sources.ts';
+import { ArchiveAhead } from './sources.ts';
 
 /** How many earlier names of a database are kept. */
 const RENAMES_MAX = 1000;
 
 /** What a log object says about the catalog. */
-export type CatalogChange = Pick<Step, 'users' | 'clocks' | 'follows'> & {
+export type CatalogChange = Pick<Step, 'users' | 'appVersion' | 'clocks' | 'follows'> & {
   readonly databases: Readonly<Record<string, Archived>>;
 };
 
@@ -64,7 +64,7 @@ export function changeTo(manifest: Manifest, goal: Goal): CatalogChange {
       const archived = describe(record, known, { ...goal, start });
       if (!isDeepStrictEqual(archived, known)) databases[key] = archived;
     } else if (known?.ending === null) {
-      if (isOwn && group > catalog.newestId) throw copied();
+      if (isOwn && group > catalog.newestId) throw new ArchiveAhead('databases', null);
       databases[key] = isOwn
         ? describeGone(known, goal.names.get(group) ?? [], { ...goal, start })
         : describeLeft(known, startMs ?? timeMs);
@@ -74,8 +74,10 @@ export function changeTo(manifest: Manifest, goal: Goal): CatalogChange {
   const clocks = Object.entries(catalog.clocks).filter(
     ([node, readings]) => !isDeepStrictEqual(readings, manifest.clocks?.[node]),
   );
+  const { version: appVersion } = catalog.orders;
   return {
     databases,
+    ...(appVersion === (manifest.appVersion ?? null) ? {} : { appVersion }),
     ...(clocks.length === 0 ? {} : { clocks: Object.fromEntries(clocks) }),
     ...(users === null || isDeepStrictEqual(users, manifest.users) ? {} : { users }),
     ...(follows === null ? {} : { follows }),

@@ -57,6 +57,15 @@ export interface Archived extends Omit<Holder, 'namedMs' | 'order' | 'isReplaced
   readonly ending: 'whole' | 'lost' | 'cut' | null;
 }
 
+/** Names one state of the catalog's facts; see `catalog-order.ts`. */
+export interface FactsMark {
+  readonly serial: number;
+  readonly hash: string;
+}
+
+/** How many marks a manifest keeps. */
+const MARKS_MAX = 64;
+
 /** The content of an archive as of the log object `number`. */
 export interface Manifest {
   number: number;
@@ -69,6 +78,10 @@ export interface Manifest {
   replaced?: readonly { readonly cluster: ClusterId; readonly atMs: number }[];
   /** The JSON document of each user. */
   users: readonly (readonly [name: string, document: string])[];
+  /** The version of the application that has started last. Release 0.7 does not write it. */
+  appVersion?: string | null;
+  /** The newest marks, oldest first. Release 0.7 adds none, so the last may not fit the facts. */
+  marks?: readonly FactsMark[];
   /** The readings of the nodes whose time has jumped, by incarnation, in any of the clusters. */
   clocks?: Readonly<Record<string, Readings>>;
   /** By cluster and group. */
@@ -108,6 +121,8 @@ export interface Step {
   /** The cluster from which this object takes the archive over. */
   readonly follows?: ClusterId;
   readonly users?: Manifest['users'];
+  readonly appVersion?: string | null;
+  readonly mark?: FactsMark;
   /** The readings that have changed. */
   readonly clocks?: NonNullable<Manifest['clocks']>;
   /** Null removes a database. */
@@ -200,6 +215,9 @@ export function advance(manifest: Manifest, step: Step): void {
     throw new QuorliteError('corrupt', `two writers have written log object ${number}`);
   Object.assign(manifest, { number, timeMs, cluster, users: users ?? manifest.users });
   if (step.clocks !== undefined) manifest.clocks = { ...manifest.clocks, ...step.clocks };
+  if (step.appVersion !== undefined) manifest.appVersion = step.appVersion;
+  if (step.mark !== undefined)
+    manifest.marks = [...(manifest.marks ?? []), step.mark].slice(-MARKS_MAX);
   if (follows !== undefined) {
     const replaced = [...(manifest.replaced ?? []), { cluster: follows, atMs: timeMs }];
     manifest.replaced = replaced.slice(-PREDECESSORS_MAX);

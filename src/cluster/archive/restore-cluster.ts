@@ -29,6 +29,7 @@ import { STEP_MS } from '../control/parts.ts';
 import type { ClusterParts } from '../databases/cluster-parts.ts';
 import { makePages } from '../history/local-history.ts';
 import { publish } from '../history/publish.ts';
+import { takeAppVersion } from './app-version.ts';
 import { type ClusterChoice, momentBeforeDamage } from './choose.ts';
 import { type Access, NoArchive } from './encrypted-store.ts';
 import { lastWritten } from './manifest.ts';
@@ -199,7 +200,7 @@ export class ClusterRestore {
       USERS_TABLE,
       isBegun ? CONTINUE : BEGIN,
       ...(isBegun ? noted({ at }) : [...added, ...noted({ ...origin, at })]),
-      ...(reader === null ? [] : [skipGroups(random)]),
+      ...(reader === null ? [] : [skipGroups(random), ...takeAppVersion(reader.manifest)]),
       ...(names.some(isMetadataDatabase) ? skipLostTenures(clock.calendar()) : []),
       ...plan(names.filter((name) => !isTaken(name))),
     ];

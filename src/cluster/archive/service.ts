@@ -11,6 +11,7 @@ import { type Compress, compress } from './objects.ts';
 import { openStore } from './open-store.ts';
 import { repairArchiveOf } from './repair-archive.ts';
 import { ClusterRestore, type VolumeRestoreSteps } from './restore-cluster.ts';
+import { SetBackWatch } from './set-back.ts';
 import type { OpenStore } from './store.ts';
 import { NOTICE_TIMES, type NoticeTimes, TakeoverNotice } from './takeover-notice.ts';
 import { TakeoverWatch } from './takeover-watch.ts';
@@ -132,10 +133,13 @@ export class ArchiveService {
 
   /** Call it when the node is a member. @throws {QuorliteError} if the restore has failed */
   async start(parts: ClusterParts, volumes: VolumeRestoreSteps): Promise<void> {
+    const setBack = this.access && new SetBackWatch(parts, this.access.store.place);
     await this.#restore(parts, volumes).catch((error: unknown) => {
       if (!this.#stopping.signal.aborted) throw error;
     });
     if (this.#stopping.signal.aborted || this.#archiver === null || this.access === null) return;
+    this.#archiver.setBack = setBack;
+    if (setBack !== null) parts.scope.spawn(setBack.run(parts.catalog));
     const takeovers = new TakeoverWatch(parts, this.access);
     this.#archiver.checkTakeover = () => takeovers.check();
     this.#takeover.report(parts);

@@ -3,7 +3,7 @@
  */
 
 import { ByteReader, decodeText, encodeText } from '../../base/pure/bytes.ts';
-import { QuorliteError } from '../../base/pure/errors.ts';
+import { hasCode, messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { hexadecimal } from '../../base/pure/prng.ts';
 import type { BlobRef } from '../../database/blobs/format.ts';
@@ -89,11 +89,22 @@ export function entriesAfter(
   return { after, blocks, end, rest: end.digest === last.digest ? 'none' : 'other' };
 }
 
+/** Every release has these words in its answer if a log differs from the archive's. */
+const COPIED = 'so the data directories are a copy, or were set back';
+
 /** The error for an archive that has this cluster's id, but content that the cluster never had. */
-export function copied(): QuorliteError {
-  const text =
-    'it has writes that this cluster lacks, so the data directories are a copy, or were set back';
-  return new QuorliteError('wrong-cluster', `${text}. Give this cluster a URL of its own`);
+export class ArchiveAhead extends QuorliteError {
+  /** What the cluster lacks, in the plural. */
+  readonly what: string;
+  /** The group whose log differs, or null if the catalog does. */
+  readonly group: GroupId | null;
+
+  constructor(what: string, group: GroupId | null) {
+    const text = `it has ${what} that this cluster lacks, ${COPIED}`;
+    super('wrong-cluster', `${text}. Give each cluster a URL of its own`);
+    this.what = what;
+    this.group = group;
+  }
 }
 
 /** The histories of all nodes, as the writer of the archive sees them. Every node answers here. */
@@ -122,6 +133,8 @@ export class Sources {
       return { after, blocks, end, rest: rest === 'gap' ? 'more' : rest };
     }).catch((error: unknown) => {
       if (isLacking(error)) return { after, blocks: [], end: after, rest: 'gap' } as const;
+      if (hasCode(error, 'wrong-cluster') && messageOf(error).includes(COPIED))
+        throw new ArchiveAhead('writes', group);
       throw error;
     });
   }
@@ -190,7 +203,8 @@ export class Sources {
     // Only a node that has the database can tell that there is a gap.
     if (!isCurrent && blocks.length === 0) throw notCurrent();
     // A chain that an operator has restarted may have lost entries.
-    if (rest === 'other' && !record.settings.chain.restartEpoch) throw copied();
+    if (rest === 'other' && !record.settings.chain.restartEpoch)
+      throw new ArchiveAhead('writes', record.id);
     const ended = rest === 'none' && record.endedMs !== null ? 'ended' : rest;
     const told = rest === 'other' ? 'gap' : ended;
     return Buffer.concat([Uint8Array.of(RESTS.indexOf(told)), ...blocks]);

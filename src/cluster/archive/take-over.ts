@@ -16,6 +16,7 @@ import { type Parts, STEP_MS } from '../control/parts.ts';
 import { type Access, EncryptedStore, NUMBER_MAX, numbered, numberOf } from './encrypted-store.ts';
 import { idOf, isAlteredKeys, type Keys, nextKeys, openKeys } from './keys.ts';
 import { LogWriter, Outdated } from './log-writer.ts';
+import type { Manifest } from './manifest.ts';
 import type { Compress } from './objects.ts';
 import { checkOwner, originOf } from './owner.ts';
 import { Reader } from './reader.ts';
@@ -38,6 +39,8 @@ export interface TakeOver extends Access {
   readonly isLeading: () => boolean;
   readonly onLoss: (reason: string) => void;
   readonly takeover: TakeoverNotice;
+  /** Rejects if the archive has something that the cluster lacks. */
+  readonly compare: (manifest: Manifest, notes: Notes) => Promise<void>;
 }
 
 /** Reads the archive, and repairs its log. @throws {QuorliteError} `wrong-cluster` if not ours */
@@ -61,6 +64,7 @@ export async function takeOver(parts: Parts, options: TakeOver): Promise<LogWrit
       throw new Outdated('moved', 'this node no longer leads');
     return await takeOver(parts, options);
   }
+  await options.compare(reader.manifest, claim.notes);
   const isConditional = await obeysConditions(plain);
   const reserved = Number(claim.notes.reserved ?? 0);
   const isInUse = reserved > reader.manifest.number;

@@ -22,6 +22,7 @@ import { expiredEndsReport } from './expired-ends.ts';
 import type { IsOld } from './inventory.ts';
 import { type LogObject, type LogWriter, Outdated } from './log-writer.ts';
 import { type Archived, expired, groupOf, keyOf, type Step } from './manifest.ts';
+import { FactsMarker, type MarkedChange } from './marker.ts';
 import type { Output } from './objects.ts';
 import type { ArchiveScrubber } from './scrub/scrubber.ts';
 import type { Entries } from './sources.ts';
@@ -65,6 +66,7 @@ export class ArchiveWriter {
   readonly #backlogs: Backlogs;
   readonly #blobs: ArchiveBlobUpkeep;
   readonly #checks: Checks;
+  readonly #marker: FactsMarker;
   readonly #cluster: ClusterId;
   readonly #retentionMs: number;
   readonly #start: Start | null;
@@ -85,6 +87,7 @@ export class ArchiveWriter {
     this.#blobs = new ArchiveBlobUpkeep(shared, log);
     this.#backlogs = new Backlogs(shared, log.manifest, this.#blobs);
     this.#checks = new Checks(shared, log, options);
+    this.#marker = new FactsMarker(shared.parts, log.manifest, cluster);
     this.#cluster = cluster;
     this.#retentionMs = retentionMs;
     this.#start = start;
@@ -134,10 +137,11 @@ export class ArchiveWriter {
     if (this.#backlogs.refusal !== null) throw this.#backlogs.refusal;
     await this.#flush();
     const goal = mayWrite ? await this.#goal() : null;
+    const marked = goal && (await this.#marker.mark(changeTo(this.#log.manifest, goal)));
     const ready = this.#backlogs.turn(this.#wornMs);
-    if (goal === null) return 'idle';
+    if (goal === null || marked === null) return 'idle';
     const { timeMs } = goal;
-    const outcome = await this.#write(ready, goal);
+    const outcome = await this.#write(ready, goal, marked);
     if (!this.#isNoted) await this.#noteOwner();
     if (this.#log.isSummaryDue) await this.#log.summarize();
     if (clock.now() >= this.#expireAt) await this.#expire(timeMs);
@@ -187,20 +191,22 @@ export class ArchiveWriter {
       Object.values(this.#log.manifest.clocks ?? {}),
     );
 
-  async #write(ready: readonly Ready[], goal: Goal): Promise<Outcome> {
+  async #write(ready: readonly Ready[], goal: Goal, marked: MarkedChange): Promise<Outcome> {
     const { catalog, timeMs } = goal;
     const { manifest } = this.#log;
-    const change = changeTo(manifest, goal);
+    const { change } = marked;
     const { databases, entries, additions, bytes } = this.#collect(ready, change);
     const isChanged =
       Object.keys(databases).length > 0 ||
       change.users !== undefined ||
+      change.appVersion !== undefined ||
       change.clocks !== undefined;
     const isFirst = this.#matched === null;
     const goalAt = this.#parts.clock.now();
     const reportExpired = expiredEndsReport(this.#shared, manifest, change.databases);
     const confirm = (): void => {
       reportExpired();
+      marked.confirm();
       for (const addition of additions) addition.confirm();
       for (const key of Object.keys(databases)) this.#backlogs.visit(key, this.#matchedAt);
       for (const id of catalog.databases.changedSince(
@@ -240,7 +246,7 @@ export class ArchiveWriter {
   }
 
   #append(
-    step: Pick<Step, 'timeMs' | 'databases' | 'users' | 'clocks' | 'follows'>,
+    step: Omit<Step, 'number' | 'afterMs' | 'cluster' | 'parts'>,
     entries: ReadonlyMap<string, Entries>,
     confirm: () => void,
   ): Promise<void> {

@@ -1,5 +1,6 @@
 /** The catalog's table `archive`. It ties a cluster to the archive that it writes or comes from. */
 
+import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
 import type { Change } from './ask.ts';
 import type { CatalogTable } from './table.ts';
 
@@ -18,6 +19,8 @@ const TABLE =
  *
  * `writer` is the cluster that yields if its archive is taken over; see `takeover-watch.ts`.
  *
+ * `marks` is described in `catalog-order.ts`, and `ahead` in `set-back.ts`.
+ *
  * `origins` and `originSink` are described in `origin.ts`, and `survived` in `survived.ts`.
  *
  * A key that begins with `loss ` says what a damaged archive has cost, and its value says when.
@@ -34,6 +37,8 @@ export type Notes = Partial<
     | 'reserved'
     | 'writer'
     | 'revision'
+    | 'marks'
+    | 'ahead'
     | 'origins'
     | 'originSink'
     | 'survived',
@@ -47,6 +52,18 @@ export interface KeysCopy {
   readonly name: string;
   readonly text: string;
 }
+
+/** The note `ahead`: the archive at `place` has something that `cluster` lacks. */
+export interface AheadNote {
+  readonly cluster: ClusterId;
+  readonly place: string;
+  /** As in `ArchiveAhead`. */
+  readonly what: string;
+  readonly group: GroupId | null;
+}
+
+/** Removes the note `ahead`. */
+export const NO_LONGER_AHEAD: readonly Change[] = [["DELETE FROM archive WHERE key = 'ahead'"]];
 
 /** The log names any further loss. */
 const LOSSES_MAX = 20;
@@ -103,6 +120,13 @@ export function claimed(notes: Notes, revision: number): Change[] {
   const sql = `REPLACE INTO archive SELECT key, value FROM json_each(?1)
     WHERE ifnull((SELECT value FROM archive WHERE key = 'revision'), '0') = ?2`;
   return [[TABLE], [sql, JSON.stringify(notes), String(revision)]];
+}
+
+/** Returns the statements that store the note `marks`, unless it is no longer as in `seen`. */
+export function replacedMarks(seen: Notes, marks: string): Change[] {
+  const sql = `REPLACE INTO archive SELECT 'marks', ?1
+    WHERE (SELECT value FROM archive WHERE key = 'marks') IS ?2`;
+  return [[TABLE], [sql, marks, seen.marks ?? null]];
 }
 
 /** Returns the statements that store a loss of a restore or a recovery. */

@@ -96,6 +96,8 @@ export const TOPIC = {
   archive: 32_796,
   /** Asks a node for the first bytes of an object, as its own store of the archive has it. */
   archiveSample: 130,
+  /** Asks the catalog's leader to answer when it has compared the archive with the cluster. */
+  archiveCompared: 131,
   /** Offers, copies or hands over the past of a database. It uses the channel for bulk data. */
   past: 32_810,
   /** Sends contents of files ahead of their entry, on the channel that the entry takes too. */

@@ -1,5 +1,14 @@
 /** The problems of databases, their history, archive, backups and sinks. */
 export const DATA_PROBLEMS = {
+  'archive-ahead': {
+    level: 'error',
+    check: 'archive',
+    title: 'The cluster refuses writes, because its archive has newer data',
+    remedy: 'Take that data with "quorlite recover", or give all nodes a new --archive URL',
+    ends: { by: 'cause', when: 'the cluster is recovered, or has another archive' },
+    page: 'archive.md',
+    isOfCluster: true,
+  },
   'archive-behind': {
     level: 'error',
     check: 'archive',
@@ -7,7 +16,7 @@ export const DATA_PROBLEMS = {
     remedy: 'Check that the node can reach and write the storage',
     ends: { by: 'cause', when: 'the archive is whole, and less than a minute behind' },
     page: 'runbook/QuorliteArchiveBehind.md',
-    follows: { here: ['archive-in-use'] },
+    follows: { here: ['archive-in-use'], anywhere: ['archive-ahead'] },
   },
   'archive-in-use': {
     level: 'error',

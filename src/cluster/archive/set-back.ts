@@ -1,0 +1,195 @@
+/**
+ * Makes a cluster refuse writes if its disks were set back under its archive. Its writes would
+ * begin a second past, and only one of the two could be kept.
+ *
+ * - After a start of the whole cluster, the writer compares the archive before it uploads anything.
+ *   Writes wait for that, but not for long, so an unreachable archive stops nobody.
+ * - The result is the note `ahead`, which every node obeys. The note names the cluster and the
+ *   archive, so it ends with `quorlite recover`, and with another URL.
+ * - A cluster that has been compared, and has run ever since, was not set back. If its archive gets
+ *   ahead, a clone writes there. That stops only the uploads.
+ */
+
+import { must } from '../../base/pure/assert.ts';
+import { hasCode, type QuorliteError } from '../../base/pure/errors.ts';
+import type { ClusterId, NodeId } from '../../base/pure/ids.ts';
+import { problemsOf } from '../../base/pure/problems/list.ts';
+import type { ProblemReport } from '../../base/pure/problems/problem.ts';
+import { isOperational } from '../../base/system/failures.ts';
+import { within } from '../../base/system/waiting.ts';
+import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
+import { barred } from '../../database/requests/write-barrier.ts';
+import { TOPIC } from '../../replication/replica/topics.ts';
+import { type AheadNote, NO_LONGER_AHEAD, noted, type Notes } from '../catalog/archive-notes.ts';
+import { type Parts, STEP_MS } from '../control/parts.ts';
+import { Peers } from '../control/peers.ts';
+import { compareCatalog, compareLogs, openEndsIn, urgencyOf } from './ahead.ts';
+import type { Manifest } from './manifest.ts';
+import { ArchiveAhead, type Sources } from './sources.ts';
+
+/** After a start, writes wait at most this long for the comparison. */
+const WAIT_MS = 3000;
+
+/** How often a node looks for a leader while writes would wait, and asks that leader later. */
+const LOOK_MS = { waiting: 50, later: 5000 };
+
+const REMEDY =
+  'To take that data, stop all nodes, and run "quorlite recover" on one. To go on without it, ' +
+  'give all nodes a new --archive URL, or run "quorlite recover --accept-loss"';
+
+/** One node's part in the comparison of the archive with its cluster. */
+export class SetBackWatch {
+  readonly #parts: Parts;
+  readonly #place: string;
+  readonly #peers: Peers<null>;
+  readonly #released = Promise.withResolvers<void>();
+  #wait: 'not begun' | 'begun' | 'over' = 'not begun';
+  /** Whether a writer has found, since the cluster started, that the archive is not ahead. */
+  #isCompared = false;
+  /** What this node has found, until its catalog has it. */
+  #unnoted: AheadNote | null = null;
+
+  /** `place` is that of the node's archive. */
+  constructor(parts: Parts, place: string) {
+    this.#parts = parts;
+    this.#place = place;
+    this.#peers = new Peers(parts.node, TOPIC.archiveCompared, async () => {
+      await this.#released.promise;
+      return Uint8Array.of(Number(this.#isCompared));
+    });
+    parts.scope.onStop(() => this.#release());
+  }
+
+  /** Whether a write would have to wait. */
+  get isAwaited(): boolean {
+    return this.#wait !== 'over';
+  }
+
+  /** Guards the node's writes from now on. Resolves when the cluster counts as compared. */
+  async run(catalog: Pick<ReplicatedDatabase, 'leader'>): Promise<void> {
+    const { node, logger, scope } = this.#parts;
+    node.writeBarrier.delay = () => (this.isAwaited ? this.#beginWait() : null);
+    node.writeBarrier.refusal = () => this.#refusal();
+    scope.onStop(problemsOf(logger).watch(() => this.#problems()));
+    while (!scope.isStopped && !this.#isCompared) {
+      const leader = catalog.leader()?.id ?? node.id;
+      if (leader !== node.id) await this.#ask(leader).catch(scope.tolerate(isOperational));
+      await scope.sleep(this.isAwaited ? LOOK_MS.waiting : LOOK_MS.later);
+    }
+  }
+
+  /**
+   * For a new writer, before its first upload. `notes` must be newer than the manifest.
+   *
+   * @throws {ArchiveAhead}
+   */
+  async compare(manifest: Manifest, notes: Notes, sources: Sources): Promise<void> {
+    const { agent, table } = this.#parts;
+    const isOwn = manifest.cluster === this.#cluster;
+    if (isOwn) compareCatalog(manifest, { catalog: agent.catalog, notes });
+    const isWhole = !isOwn || (await this.#compareLogs(manifest, sources));
+    this.#unnoted = null;
+    if (notes.ahead !== undefined) {
+      await table.change(NO_LONGER_AHEAD, STEP_MS);
+      await agent.catchUp(STEP_MS);
+    }
+    this.#isCompared ||= isWhole;
+    this.#release();
+  }
+
+  /** Call it when the archive has all that the cluster has. */
+  onArchiveWhole(): void {
+    this.#isCompared = true;
+  }
+
+  /** Call it for each failure of the writer. Returns whether it shows a set-back. */
+  async onFailure(error: unknown): Promise<boolean> {
+    const isSetBack = error instanceof ArchiveAhead && !this.#isCompared;
+    if (isSetBack) await this.#note(error).catch(this.#parts.scope.tolerate(isOperational));
+    if (hasCode(error, 'wrong-cluster')) this.#release();
+    else if (this.isAwaited) void this.#beginWait();
+    return isSetBack;
+  }
+
+  get #cluster(): ClusterId {
+    return must(this.#parts.node.host.cluster, () => 'The node is in no cluster');
+  }
+
+  get #ahead(): AheadNote | null {
+    const { agent, node } = this.#parts;
+    const note = (node.isLeader ? this.#unnoted : null) ?? agent.catalog.archiveAhead;
+    return note?.place === this.#place && note.cluster === this.#cluster ? note : null;
+  }
+
+  async #compareLogs(manifest: Manifest, sources: Sources): Promise<boolean> {
+    const parts = this.#parts;
+    const known = this.#ahead;
+    if (this.#isCompared && known === null) return true;
+    const ends = openEndsIn(parts, manifest, this.#cluster);
+    // A log that has differed must be seen to fit. Its history may have expired meanwhile.
+    const differed = ends.filter(({ group }) => group === known?.group);
+    if (known !== null && !(await compareLogs(parts, sources, differed)))
+      throw new ArchiveAhead(known.what, known.group);
+    const { first = [], next = [] } = Object.groupBy(ends, (end) => urgencyOf(parts, end));
+    const isWhole = await compareLogs(parts, sources, first);
+    if (known === null) this.#release();
+    return (await compareLogs(parts, sources, next)) && isWhole;
+  }
+
+  async #note({ what, group }: ArchiveAhead): Promise<void> {
+    const { agent, table } = this.#parts;
+    const note = { cluster: this.#cluster, place: this.#place, what, group };
+    const ahead = JSON.stringify(note);
+    if (ahead === JSON.stringify(agent.catalog.archiveAhead)) return;
+    this.#unnoted = note;
+    await table.change(noted({ ahead }), STEP_MS);
+    await agent.catchUp(STEP_MS);
+    this.#unnoted = null;
+  }
+
+  /** The leader answers when its own writes no longer wait. */
+  async #ask(leader: NodeId): Promise<void> {
+    try {
+      const [isCompared] = await this.#peers.ask(leader, null, { timeoutMs: STEP_MS });
+      if (this.isAwaited) await this.#parts.agent.catchUp(STEP_MS);
+      this.#isCompared ||= isCompared === 1;
+    } catch (error) {
+      // A leader without an archive, or with release 0.7, compares nothing.
+      if (!hasCode(error, 'not-ready')) throw error;
+    }
+    this.#release();
+  }
+
+  #beginWait(): Promise<void> {
+    const { clock, scope } = this.#parts;
+    const { promise } = this.#released;
+    if (this.#wait === 'not begun') {
+      this.#wait = 'begun';
+      scope.spawn(within(clock, WAIT_MS, promise).then(() => this.#release()));
+    }
+    return promise;
+  }
+
+  #release(): void {
+    this.#wait = 'over';
+    this.#released.resolve();
+  }
+
+  #refusal(): QuorliteError | null {
+    const note = this.#ahead;
+    if (note === null) return null;
+    return barred(`${reasonOf(note)}. ${REMEDY}`);
+  }
+
+  #problems(): ProblemReport[] {
+    const note = this.#ahead;
+    if (note === null) return [];
+    const message = `Writes are refused: ${reasonOf(note)}`;
+    return [{ kind: 'archive-ahead', message, remedy: REMEDY }];
+  }
+}
+
+function reasonOf({ place, what }: AheadNote): string {
+  const cause = 'so the data directories were set back, or are a copy';
+  return `the archive ${place} has ${what} that this cluster lacks, ${cause}`;
+}
