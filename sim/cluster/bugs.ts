@@ -28,6 +28,7 @@ import { REDUNDANCY_BUGS } from './redundancy/bugs.ts';
 import { RENEWAL_BUGS } from './renewal/bugs.ts';
 import { RESCUE_BUGS } from './rescue/bugs.ts';
 import { SCRUB_BUGS } from './scrub/bugs.ts';
+import { SET_BACK_BUGS } from './set-back/bugs.ts';
 import { SPACE_BUGS } from './space/bugs.ts';
 import { SUCCESSION_BUGS } from './succession/bugs.ts';
 import { WITNESS_BUGS } from './survival/witness-bugs.ts';
@@ -48,6 +49,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   ...ERA_BUGS,
   ...RECOVERY_BUGS,
   ...SURVIVOR_BUGS,
+  ...SET_BACK_BUGS,
   ...DAMAGED_ARCHIVE_BUGS,
   ...SPACE_BUGS,
   ...PROBLEM_BUGS,

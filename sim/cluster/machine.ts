@@ -3,6 +3,7 @@
 import { messageOf, QuorliteError } from '../../src/base/pure/errors.ts';
 import type { Address, NodeId } from '../../src/base/pure/ids.ts';
 import { type Logger, silentLogger } from '../../src/base/pure/logger.ts';
+import { PROBLEMS } from '../../src/base/pure/problems/table.ts';
 import type { Role } from '../../src/base/pure/role.ts';
 import { UNEXPECTED_FAILURE } from '../../src/base/system/scope.ts';
 import { BROKEN_WRITER, LOST_OBJECTS } from '../../src/cluster/archive/archiver.ts';
@@ -328,6 +329,10 @@ export class Machine {
         this.#world.violate('running', `${this.id} floods its log: ${text}`);
       if (/went back in time/.test(message) && !this.#world.wentBack.has(String(fields?.['node'])))
         this.#world.violate('identity', `${this.id}: ${text}`);
+      const mayBeBehind =
+        this.#world.wentBack.has(this.id) || this.#world.plan.clones !== undefined;
+      if (message === PROBLEMS['archive-ahead'].title && !mayBeBehind)
+        this.#world.violate('archive', `${this.id}: ${text}`);
       if (message.startsWith('The archive has a gap')) this.#options.bucket.gaps++;
       if (message === LOST_OBJECTS) this.#options.bucket.onLossReported(text);
       if (message === UNEXPECTED_FAILURE) this.#world.violate('running', `${this.id}: ${text}`);

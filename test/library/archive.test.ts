@@ -248,10 +248,36 @@ test('a copy of a data directory cannot continue the archive of the original', a
     await using db = await start({ directory, archive: url(path) });
     await write(db, 'main', sql, [path]);
   }
+  {
+    await using other = await start({ directory: copy, archive: url(path) });
+    const refusal = { code: 'not-ready', message: /were set back, or are a copy/ };
+    await assert.rejects(other.execute('INSERT INTO t VALUES (3)'), refusal);
+  }
+  const own = await folder();
+  await using other = await start({ directory: copy, archive: url(own) });
+  await write(other, 'main', 'INSERT INTO t VALUES (4)', [own]);
+  assert.deepEqual(await restored(path), [1, 2]);
+  assert.deepEqual(await restored(own), [1, 4]);
+});
+
+test('a cluster goes on writing if a copy begins to use its archive', async () => {
+  const [path, directory, copy] = [await folder(), await folder(), await folder()];
+  {
+    await using db = await start({ directory, archive: url(path) });
+    await write(db, 'main', 'CREATE TABLE t AS SELECT 1 a', [path]);
+  }
+  await cp(directory, copy, { recursive: true });
   const errors: string[] = [];
-  await using other = await start({ directory: copy, archive: url(path) }, errors);
-  await other.execute('INSERT INTO t VALUES (3)');
-  assert.match(await until('an error', () => errors.pop() ?? null), /directories are a copy/);
+  await using db = await start({ directory, archive: url(path) }, errors);
+  // This waits for the comparison, and changes nothing that the archive has.
+  await db.databases.configure('main', {});
+  {
+    await using other = await start({ directory: copy, archive: url(path) });
+    await write(other, 'main', 'INSERT INTO t VALUES (2)', [path]);
+  }
+  await db.execute('INSERT INTO t VALUES (3)');
+  await until('an error', () => errors.find((one) => /directories are a copy/.test(one)) ?? null);
+  await db.execute('INSERT INTO t VALUES (4)');
   assert.deepEqual(await restored(path), [1, 2]);
 });
 

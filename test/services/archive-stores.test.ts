@@ -106,6 +106,8 @@ for (const trait of ['obeys', 'ignores', 'rejects'])
     await node.kill();
     cpSync(node.data, copy.data, { recursive: true });
     await Promise.all([node.start(), copy.start()]);
+    // A node that found the other's writes at its start would refuse its own.
+    await Promise.all([node, copy].map((one) => one.post('/db/execute', ['SELECT 1'])));
     for (let value = 2; value <= 4; value++)
       await Promise.all([node.insert(value), copy.insert(-value)]);
     const stop = new AbortController();

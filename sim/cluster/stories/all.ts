@@ -20,6 +20,7 @@ import { LAST_COPY_STORIES } from '../renewal/last-copy.ts';
 import { RENEWAL_STORIES } from '../renewal/story.ts';
 import { RESCUE_STORIES } from '../rescue/stories.ts';
 import { SCRUB_STORIES } from '../scrub/stories.ts';
+import { SET_BACK_STORIES } from '../set-back/stories.ts';
 import { SPACE_STORIES } from '../space/story.ts';
 import type { Story } from '../story.ts';
 import { SUCCESSION_STORIES } from '../succession/stories.ts';
@@ -45,6 +46,7 @@ export const STORIES: readonly Story[] = [
   ...RECOVERY_STORIES,
   ...CONSISTENT_STORIES,
   ...SURVIVOR_STORIES,
+  ...SET_BACK_STORIES,
   ...ARCHIVE_STORIES,
   BROWSE_STORY,
   ...MANAGE_STORIES,

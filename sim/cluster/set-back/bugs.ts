@@ -1,0 +1,52 @@
+import type { Bug } from '../bug.ts';
+
+const WATCH = 'cluster/archive/set-back.ts';
+
+/** Deliberate bugs in the comparison of an archive with its own cluster, by name. */
+export const SET_BACK_BUGS: Readonly<Record<string, Bug>> = {
+  'set-back: the first write does not wait': {
+    story: 'set-back/alone',
+    edits: [[WATCH, 'this.isAwaited ? this.#beginWait() : null', 'null']],
+  },
+  'set-back: writes wait for an unreachable archive': {
+    story: 'set-back/unreachable',
+    edits: [[WATCH, 'within(clock, WAIT_MS, promise)', 'within(clock, 1e6, promise)']],
+  },
+  'set-back: only the writer refuses': {
+    story: 'set-back/refusal',
+    edits: [[WATCH, 'await table.change(noted({ ahead }), STEP_MS);', 'return;']],
+  },
+  'set-back: the writer uploads before it has compared the logs': {
+    story: 'set-back/alone',
+    edits: [[WATCH, 'this.#isCompared && known === null', 'true']],
+  },
+  'set-back: users and settings are not compared': {
+    story: 'set-back/alone',
+    edits: [['cluster/archive/ahead.ts', "order === 'archive' || ", '']],
+  },
+  'set-back: the application runs on': {
+    story: 'set-back/unreachable',
+    edits: [['cluster/control/held-tenure.ts', 'if (refusal !== null) return refusal;', '']],
+  },
+  'set-back: the refusal outlasts a recovery': {
+    story: 'set-back/alone',
+    edits: [
+      [WATCH, ' && note.cluster === this.#cluster', ''],
+      [WATCH, 'notes.ahead !== undefined', 'false'],
+    ],
+  },
+  'set-back: an archive that has lost its end counts as ahead': {
+    story: 'set-back/sound',
+    edits: [
+      [
+        'cluster/archive/catalog-order.ts',
+        "if (hasMark(noted, newest)) return 'node';",
+        "if (hasMark(noted.slice(-1), newest)) return 'node';",
+      ],
+    ],
+  },
+  'set-back: a restore forgets the version': {
+    story: 'set-back/version',
+    edits: [['cluster/archive/app-version.ts', 'appVersion === undefined', 'true']],
+  },
+};

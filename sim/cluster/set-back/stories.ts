@@ -1,0 +1,220 @@
+/**
+ * The promise: a cluster that can read its archive acknowledges no change after its disks were set
+ * back under it, and no such cluster uploads anything. Any other cluster serves.
+ */
+
+import { must } from '../../../src/base/pure/assert.ts';
+import type { Quorlite } from '../../../src/sdk/api/quorlite.ts';
+import { writeImage } from '../../common/disk-image.ts';
+import { restoreAll } from '../archived.ts';
+import { imageOf } from '../clones/site.ts';
+import type { Cluster } from '../cluster.ts';
+import { drawQuiet, voters } from '../draw-plan.ts';
+import { Faults } from '../faults.ts';
+import type { Machine } from '../machine.ts';
+import { recover } from '../recover.ts';
+import { append, idsIn } from '../rows.ts';
+import { ScriptSteps } from '../scripted/steps.ts';
+import type { States } from '../states.ts';
+import { type Story, variant } from '../story.ts';
+import { setUp } from '../work.ts';
+
+type Script = (steps: ScriptSteps) => Promise<void>;
+
+/** Each kind of change that an archive keeps. `id` is new each time. */
+const CHANGES: Readonly<Record<string, (db: Quorlite, id: number) => Promise<unknown>>> = {
+  row: (db, id) => append(db, id, false),
+  'row of a sleeper': (db, id) => append(db.database('sleeper'), id, false),
+  user: (db, id) => db.users.add(`user${id}`, { perms: ['query'] }),
+  setting: (db, id) => db.databases.configure('sleeper', { historyMs: 3_600_000 + id }),
+  database: (db, id) => db.databases.create(`new${id}`),
+  fork: (db, id) => db.databases.fork('sleeper', `fork${id}`),
+};
+
+/** The stories in which all nodes start again, with earlier disks or with their own. */
+export const SET_BACK_STORIES: readonly Story[] = [
+  storyOf('refusal', 3, tellRefusal),
+  storyOf('alone', 1, tellRefusal),
+  storyOf('unreachable', 3, tellUnreachable),
+  storyOf('sound', 3, tellSound),
+  storyOf('version', 1, tellVersion),
+];
+
+function storyOf(name: string, size: number, tell: Script): Story {
+  const script = async (cluster: Cluster, states: States): Promise<void> => {
+    cluster.world.isWorking = false;
+    await setUp(cluster);
+    const steps = new ScriptSteps(cluster, states, new Faults(cluster));
+    await steps.insist(steps.first, 'create', ({ db }) => db.databases.create('sleeper'));
+    await change(steps, 'row', 1);
+    await change(steps, 'row of a sleeper', 2);
+    await steps.pause(8000);
+    await tell(steps);
+  };
+  const plan = { roles: voters(size), clients: [], hasArchive: true, retentionMs: 3_600_000 };
+  return variant({ plan: drawQuiet, script }, `set-back/${name}`, { ...plan, losses: 0 });
+}
+
+/** No node takes even a first change, until the operator has chosen a way on. */
+async function tellRefusal(steps: ScriptSteps): Promise<void> {
+  const { cluster, world, draw, first } = steps;
+  const kind = draw.pick(Object.keys(CHANGES));
+  const archived = await setBack(steps, kind);
+  const starts = cluster.members.map((machine) => supervise(steps, machine, null));
+  await expectRefusals(steps, 4000);
+  if (starts.some((one) => one.length > 0)) world.violate('archive', 'an application has started');
+  await expectProblem(steps, archived);
+  await steps.insist(first, 'read', ({ db }) => idsIn(db));
+  if (draw.percent(50)) {
+    cluster.bucket.isDown = true;
+    restartAll(steps);
+    await expectRefusals(steps, 6000);
+    cluster.bucket.isDown = false;
+  }
+  if (draw.percent(30)) {
+    for (const machine of cluster.members) machine.isOffline = true;
+    restartAll(steps);
+  } else {
+    world.hasLostEntries = true;
+    await recover(cluster, first);
+    await steps.insist(first, 'read', async ({ db }) => {
+      if (kind === 'row' && !(await idsIn(db)).includes(10)) world.violate('restored', 'no row');
+    });
+  }
+  await change(steps, 'row', 30);
+  world.count('set-backs ended');
+}
+
+/** The cluster serves while it cannot know. It stops, with its application, once it does. */
+async function tellUnreachable(steps: ScriptSteps): Promise<void> {
+  const { cluster, world, draw } = steps;
+  const archived = await setBack(steps, draw.pick(Object.keys(CHANGES)));
+  cluster.bucket.isDown = true;
+  const starts = cluster.members.map((machine) => supervise(steps, machine, null));
+  const runs = (): boolean => starts.flat().some(({ isRunning }) => isRunning);
+  for (const [at, kind] of draw.shuffle(Object.keys(CHANGES)).slice(0, 3).entries())
+    await change(steps, kind, 20 + at);
+  world.violate('archive', await world.eventually(20_000, () => (runs() ? null : 'none runs')));
+  cluster.bucket.isDown = false;
+  await expectProblem(steps, archived);
+  await expectRefusals(steps, 1000);
+  if (runs()) world.violate('archive', 'the application still runs');
+}
+
+/** Power fails around uploads, and the newest objects are lost. No write may be refused. */
+async function tellSound(steps: ScriptSteps): Promise<void> {
+  const { cluster, world, draw } = steps;
+  for (let id = 10; id < 20; id += 2) {
+    await change(steps, draw.pick(Object.keys(CHANGES)), id);
+    await world.sleep(draw.below(2500));
+    const newest = cluster.bucket.names.filter((name) => name.startsWith('log/')).sort();
+    if (draw.percent(40)) cluster.bucket.lose(must(newest.at(-1), () => 'No log object'));
+    restartAll(steps);
+    await change(steps, draw.pick(Object.keys(CHANGES)), id + 1);
+  }
+  await steps.pause(5000);
+  await change(steps, 'row', 30);
+}
+
+/** An older version of the application does not start in a restored cluster. */
+async function tellVersion(steps: ScriptSteps): Promise<void> {
+  const { cluster, world, first } = steps;
+  const earlier = supervise(steps, first, '2.0.0');
+  await steps.pause(8000);
+  const machine = await restoreAll(cluster);
+  const older = supervise(steps, machine, '1.0.0');
+  await steps.pause(5000);
+  machine.crash('kill');
+  machine.start();
+  const same = supervise(steps, machine, '2.0.0');
+  await steps.pause(8000);
+  const counts = [earlier, older, same].map(({ length }) => length).join();
+  if (counts !== '1,0,1') world.violate('restored', `versions 2, 1 and 2 start ${counts} times`);
+}
+
+/** Archives one more change, and starts all nodes with their disks from before. */
+async function setBack(steps: ScriptSteps, kind: string): Promise<string> {
+  const { cluster, world } = steps;
+  const images = cluster.members.map((machine) => [machine, imageOf(machine)] as const);
+  await change(steps, kind, 10);
+  await steps.pause(8000);
+  for (const [machine, image] of images) {
+    machine.crash('kill');
+    writeImage(machine.disk, image);
+    world.wentBack.add(machine.id);
+  }
+  const archived = await contentOf(cluster);
+  for (const machine of cluster.members) machine.start();
+  world.count(`set back before a ${kind}`);
+  return archived;
+}
+
+function restartAll({ cluster }: ScriptSteps): void {
+  for (const machine of cluster.members) machine.crash('power');
+  for (const machine of cluster.members) machine.start();
+}
+
+async function change(steps: ScriptSteps, kind: string, id: number): Promise<void> {
+  const run = must(CHANGES[kind], () => `No change ${kind}`);
+  let attempts = 0;
+  await steps.insist(steps.cluster.any(steps.draw), kind, ({ db }) =>
+    run(db, id + 100 * attempts++),
+  );
+}
+
+/** Sends changes of all kinds to all nodes for a while. None may succeed. */
+async function expectRefusals({ cluster, world, draw }: ScriptSteps, forMs: number): Promise<void> {
+  const end = world.now + forMs;
+  const send = async ([what, run]: [string, (typeof CHANGES)[string]]): Promise<void> => {
+    for (; world.now < end; await world.sleep(draw.below(200))) {
+      const { kind } = await cluster.ask(cluster.any(draw), {
+        client: 'script',
+        what,
+        run: ({ db }) => run(db, 1000 + draw.below(1_000_000)),
+      });
+      if (kind === 'done') world.violate('archive', `a set-back cluster has taken a ${what}`);
+    }
+  };
+  await Promise.all(Object.entries(CHANGES).map(send));
+}
+
+/** Waits until all nodes report the set-back. The archive must stay as it was. */
+async function expectProblem({ cluster, world }: ScriptSteps, archived: string): Promise<void> {
+  const isTold = ({ lines }: Machine): boolean => lines.some((one) => /refuses writes/.test(one));
+  const silence = (): string | null => (cluster.members.every(isTold) ? null : 'it is not told');
+  world.violate('archive', await world.eventually(90_000, silence));
+  if ((await contentOf(cluster)) !== archived)
+    world.violate('archive', 'a set-back cluster has changed the archive');
+}
+
+async function contentOf({ bucket }: Cluster): Promise<string> {
+  return JSON.stringify((await bucket.read()).manifest);
+}
+
+/** Runs an application with the machine's next or present process. Returns its instances so far. */
+function supervise(
+  { world }: ScriptSteps,
+  machine: Machine,
+  version: string | null,
+): readonly { readonly isRunning: boolean }[] {
+  const instances: { isRunning: boolean }[] = [];
+  const start = () => {
+    const instance = { isRunning: true };
+    const { promise: exited, resolve } = Promise.withResolvers<null>();
+    const stop = (): void => {
+      instance.isRunning = false;
+      resolve(null);
+    };
+    instances.push(instance);
+    return Promise.resolve({ exited, stop });
+  };
+  const limits = { runsEverywhere: false, cutOffMs: 10_000, stopMs: 500, restarts: Infinity };
+  const supervision = { ...limits, start, inspect: () => Promise.resolve(version) };
+  const run = async (): Promise<void> => {
+    while (machine.running === null) await world.sleep(1);
+    const { signal } = new AbortController();
+    await machine.ask(({ node }) => node.application.supervise(supervision, signal));
+  };
+  void run();
+  return instances;
+}
