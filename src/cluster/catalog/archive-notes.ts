@@ -1,6 +1,5 @@
 /** The catalog's table `archive`. It ties a cluster to the archive that it writes or comes from. */
 
-import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
 import type { Change } from './ask.ts';
 import type { CatalogTable } from './table.ts';
 
@@ -51,15 +50,6 @@ export interface KeysCopy {
   readonly place: string;
   readonly name: string;
   readonly text: string;
-}
-
-/** The note `ahead`: the archive at `place` has something that `cluster` lacks. */
-export interface AheadNote {
-  readonly cluster: ClusterId;
-  readonly place: string;
-  /** As in `ArchiveAhead`. */
-  readonly what: string;
-  readonly group: GroupId | null;
 }
 
 /** Removes the note `ahead`. */

@@ -342,10 +342,8 @@ export class ReadService {
   #strong(request: ReadRequest, deadline: number, leaderDeadline: number, open: OpenRead): void {
     const { replica, barrier } = this.#options;
     // Even an entry without changes gives the log a digest that no other copy of it has.
-    if (barrier?.isOpen === false && !replica.isChain) {
-      this.#linearizable(request, deadline, open);
-      return;
-    }
+    if (barrier?.isOpen === false && !replica.isChain)
+      return this.#linearizable(request, deadline, open);
     replica.propose({
       run: null,
       deadline,
