@@ -80,6 +80,10 @@ export function releaseParts(tests: readonly TestFile[]): ReleasePart[] {
     part('packages/executables', 'npm run build:packages', { inputs: ALL_FILES }),
     part('packages/oci', 'npm run build:image', { inputs: ALL_FILES }),
     { name: 'packages/image', command: 'bash .ci/image', needs: [], inputs: ALL_FILES },
+    part('survivors', 'node test/survivors/run.ts --copies 300', {
+      inputs: isCode,
+      needs: ['packages/build'],
+    }),
     ...serviceParts(services, names),
     ...soakParts(),
     ...longRunParts(),
