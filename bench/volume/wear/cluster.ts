@@ -46,15 +46,12 @@ export class CountedCluster {
 
   /** Grows by one with each checkpoint of any database on the standby; see `first-page.ts`. */
   get checkpoints(): number {
-    return sum(fs.globSync(join(this.device.folder, 'databases/*/main.db')).map(stampOf));
+    return checkpointsIn(this.device.folder);
   }
 
   /** Resolves when the standby has all data, and has saved it. */
   async settle(): Promise<void> {
-    await this.#ask('/readyz?sync', '--retry', '300', '--retry-delay', '1');
-    const metrics = await this.#ask('/metrics');
-    for (const [, name] of metrics.matchAll(/^quorlite_log_bytes\{database="(.+?)"/gm))
-      await this.#ask(`/snapshot?db=${name}`, '--request', 'POST');
+    await settleStandby(this.#standby, this.nodes.url);
   }
 
   /** Commits a statement to `main`, as a client of the first node. */
@@ -64,11 +61,22 @@ export class CountedCluster {
     const answer = await (await fetch(`${this.nodes.url}/db/execute`, request)).text();
     if (!answer.includes('rows_affected')) throw new Error(`The commit has failed: ${answer}`);
   }
+}
 
-  #ask(path: string, ...flags: readonly string[]): Promise<string> {
-    const curl = ['curl', '--silent', '--fail-with-body', '--noproxy', '*', ...flags];
-    return outputOf(...this.#standby.enter, ...curl, `${this.nodes.url}${path}`);
-  }
+/** Resolves when the node at `url` on a machine has all data, and has saved it. */
+export async function settleStandby({ enter }: MachineTrio[2], url: string): Promise<void> {
+  const curl = ['curl', '--silent', '--fail-with-body', '--noproxy', '*'];
+  const ask = (path: string, ...flags: readonly string[]): Promise<string> =>
+    outputOf(...enter, ...curl, ...flags, `${url}${path}`);
+  await ask('/readyz?sync', '--retry', '300', '--retry-delay', '1');
+  const metrics = await ask('/metrics');
+  for (const [, name] of metrics.matchAll(/^quorlite_log_bytes\{database="(.+?)"/gm))
+    await ask(`/snapshot?db=${name}`, '--request', 'POST');
+}
+
+/** Returns a number that grows by one with each checkpoint in a data directory. */
+export function checkpointsIn(store: string): number {
+  return sum(fs.globSync(join(store, 'databases/*/main.db')).map(stampOf));
 }
 
 function stampOf(path: string): number {
