@@ -1,26 +1,12 @@
-import { assert, must } from '../../src/base/pure/assert.ts';
 import { silentLogger } from '../../src/base/pure/logger.ts';
-import { VERSION } from '../../src/base/pure/version.ts';
 import { isOperational, nullIf } from '../../src/base/system/failures.ts';
-import type { Manifest } from '../../src/cluster/archive/manifest.ts';
-import { newerInArchive } from '../../src/cluster/archive/newer.ts';
-import { loadRecovery } from '../../src/cluster/databases/recovery.ts';
-import {
-  remainsOf,
-  readSurvivingCatalog,
-  survivedForWriter,
-} from '../../src/cluster/databases/surviving-data.ts';
-import { listedIn, moveLogEnds, optionsOf } from '../../src/cluster/databases/survivor.ts';
-import { lastWriteMsOf } from '../../src/cluster/local/node-logs.ts';
-import { openDatabase } from '../../src/database/open.ts';
+import type { Reader } from '../../src/cluster/archive/reader.ts';
+import { NO_PREFERENCE, type Side } from '../../src/cluster/databases/recovery-plan.ts';
+import { openSurvivor } from '../../src/cluster/databases/survivor.ts';
 import { decideRecovery } from '../../src/node/recovery/decision.ts';
-import { configIn } from '../../src/replication/host/groups/hosted-group.ts';
-import { CLUSTER_GROUP } from '../../src/replication/host/node-ports.ts';
-import { openStorage } from '../../src/replication/host/open-storage.ts';
-import { applyLog } from '../../src/replication/host/read-catalog.ts';
-import { makeClusterAlone, type RecoveryPurpose } from '../../src/replication/host/recover.ts';
-import { examineDatabases } from '../../src/replication/host/survivor.ts';
-import { SnapshotStore } from '../../src/replication/journal/snapshots.ts';
+import { linesOf, type PlanLine } from '../../src/node/recovery/plan-lines.ts';
+import { plannerFor, usePlan } from '../../src/node/recovery/plan.ts';
+import type { RecoveryPurpose } from '../../src/replication/host/recover.ts';
 import type { Lifetime } from '../common/lifetime.ts';
 import type { Cluster } from './cluster.ts';
 import { DATA, type Machine } from './machine.ts';
@@ -32,7 +18,11 @@ import '../../src/node/recovery/finish.ts';
 type RecoverFlags = {
   readonly purpose: RecoveryPurpose;
   readonly acceptsLoss: boolean;
-  readonly archive?: Manifest | undefined;
+  readonly archive?: Reader | null;
+  readonly prefer?: Side;
+  readonly isDryRun?: boolean;
+  /** Gets each plan that the command prints. */
+  readonly onPlan?: (lines: readonly PlanLine[]) => void;
 };
 
 /** Loses all other machines, and recovers `machine`. */
@@ -45,7 +35,10 @@ export async function recover(
   machine.start();
 }
 
-/** Like `recover`, but the machine stays off. Returns the command's refusal, or null. */
+/**
+ * Like `recover`, but the machine stays off. Returns the command's refusal, or null. Of two pasts,
+ * the operator takes the archive's.
+ */
 export async function tryRecover(
   cluster: Cluster,
   machine: Machine,
@@ -54,7 +47,11 @@ export async function tryRecover(
   const { world, bucket } = cluster;
   cluster.lose(machine);
   const reader = bucket.isDown ? null : await bucket.read().catch(nullIf(isOperational));
-  return runRecover(world, machine, { purpose: 'replace', acceptsLoss, archive: reader?.manifest });
+  const flags = { purpose: 'replace', acceptsLoss, archive: reader } as const;
+  const refusal = await runRecover(world, machine, flags);
+  if (refusal?.includes('--prefer') !== true) return refusal;
+  world.count('recoveries with two pasts');
+  return await runRecover(world, machine, { ...flags, prefer: 'archive' });
 }
 
 /** The machine may lose power while its node ends the recovery. */
@@ -98,62 +95,36 @@ export async function runRecover(
   return refusal;
 }
 
-/** The steps of `openSurvivor`, without the lock and the copy, which need a real file system. */
+/** The steps of `recoverStopped`, without other survivors. */
 async function command(
   machine: Machine,
   lifetime: Lifetime,
-  { purpose, acceptsLoss, archive }: RecoverFlags,
+  { purpose, acceptsLoss, archive = null, prefer, isDryRun, onPlan }: RecoverFlags,
 ): Promise<string | null> {
-  const ports = { ...machine.portsFor(lifetime), logger: silentLogger };
-  const { disk, clock, random } = ports;
-  const ignored = { onFatal: () => {}, onSpace: () => {}, logger: silentLogger, defaultId: '' };
-  const place = { disk, clock, random, path: DATA, id: null, version: VERSION };
-  const storage = openStorage({ ...place, ...ignored, journal: { segmentBytes: 65_536 } });
-  const { directory } = storage;
-  const stored = {
-    storage,
-    snapshots: SnapshotStore.open({ disk, clock, directory: directory.snapshotsPath }),
-  };
-  const options = optionsOf(ports);
-  const open = (path: string) => openDatabase({ ...options, directory: path });
-  const catalog = await open(directory.databasePath(CLUSTER_GROUP));
-  await applyLog(catalog, stored, CLUSTER_GROUP);
-  const found = await readSurvivingCatalog(catalog);
-  const records = found.catalog.databases;
-  const listed = listedIn(records);
-  await catalog.close();
-  const opened = new Map<typeof catalog, number | undefined>();
-  const openMachine = async (path: string) => {
-    const database = await open(path);
-    opened.set(database, database.main.mark?.index);
-    return database;
-  };
-  const groups = await examineDatabases(stored, listed, { openMachine, lastWriteMsOf });
-  // The command may still refuse, and the log may have entries that never commit.
-  for (const [{ main }, index] of opened)
-    assert(main.mark?.index === index, () => `The examination has changed ${main.place.path}`);
-  const unfinished = loadRecovery(disk, DATA);
-  const data = { cluster: directory.clusterOfData, found, databases: groups, unfinished };
-  const own = survivedForWriter(data, archive?.cluster ?? null);
-  const config = configIn(must(storage.restored(CLUSTER_GROUP), () => 'No catalog'));
-  const { node: id, incarnation, cluster } = directory;
-  const decision = decideRecovery({
-    ...remainsOf({ id, incarnation, cluster, config }, found.catalog, groups),
-    others: [],
-    successor: directory.notes.successor?.cluster ?? null,
-    newer: own !== null && archive?.cluster === own.cluster ? newerInArchive(archive, own) : [],
-    isArchiveGrowing: false,
-    isArchiveUnreadable: false,
-    earlier: own?.archive ?? 'optional',
-    acceptsLoss: acceptsLoss || purpose === 'separate',
-  });
-  if (decision.kind === 'refuse') return decision.text;
-  const survived = own && { ...own, archive: decision.archive };
-  const { newestId } = found.catalog;
-  const origins = purpose === 'separate' ? directory.addOrigin() : [];
-  await makeClusterAlone(storage, { random, purpose, nowMs: clock.calendar() }, () =>
-    moveLogEnds(ports, stored, { groups, records, origins, survived, newestId }),
-  );
-  storage.journal.close();
-  return null;
+  const ports = { ...machine.portsFor(lifetime), journal: { segmentBytes: 65_536 } };
+  const survivor = await openSurvivor(DATA, silentLogger, ports);
+  try {
+    const preference = { ...NO_PREFERENCE, all: prefer ?? null };
+    const planner = await plannerFor(survivor, { preference, acceptsLoss });
+    const writer = archive?.manifest.cluster ?? null;
+    const isKnown = archive !== null && survivor.survivedFor(writer)?.cluster === writer;
+    const planned = isKnown ? await planner.withArchive(archive) : planner.alone;
+    const decision = decideRecovery({
+      ...survivor,
+      others: [],
+      comparison: planned.plan.comparison,
+      preference,
+      isArchiveGrowing: false,
+      isArchiveUnreadable: false,
+      earlier: planned.survived?.archive ?? 'optional',
+      acceptsLoss: acceptsLoss || purpose === 'separate',
+    });
+    onPlan?.(linesOf(planned.plan));
+    if (decision.kind === 'refuse') return decision.text;
+    usePlan(survivor, planned, decision.archive);
+    if (isDryRun !== true) await survivor.makeCluster(purpose);
+    return null;
+  } finally {
+    await survivor.close();
+  }
 }

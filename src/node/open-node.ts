@@ -1,3 +1,4 @@
+import { NodeDisk } from '../base/disk/node-disk.ts';
 import { messageOf, QuorliteError } from '../base/pure/errors.ts';
 import { withProblems } from '../base/pure/problems/list.ts';
 import { SYSTEM_CLOCK, SystemRandom } from '../base/system/system.ts';
@@ -5,10 +6,11 @@ import type { Access } from '../cluster/archive/encrypted-store.ts';
 import { CatalogTable } from '../cluster/catalog/table.ts';
 import type { ClusterParts } from '../cluster/databases/cluster-parts.ts';
 import { NodeDatabases } from '../cluster/databases/databases.ts';
-import type { Recovery } from '../cluster/databases/recovery.ts';
+import { loadRecovery, type Recovery } from '../cluster/databases/recovery.ts';
 import { DatabaseNode } from '../cluster/local/database-node.ts';
 import type { NodeOptions, RunningNode } from '../cluster/local/node-options.ts';
 import { Users } from '../cluster/users/users.ts';
+import { THREADED_SQL } from '../database/open.ts';
 import { inlineExtents } from '../volume/past/inline.ts';
 import { Pins } from '../volume/pin/pins.ts';
 import { beginUpgrade } from './upgrade/index.ts';
@@ -37,6 +39,7 @@ export async function openNode(
   const databases = prepared ?? makeDatabases({ ...options, users: new Users([]) });
   // The upgrade reads the real file system.
   const upgrade = options.ports?.disk === undefined ? await beginUpgrade(options) : null;
+  await planIfMissing(options);
   const stopping = new AbortController();
   const entered = Promise.withResolvers<void>();
   const ended = Promise.withResolvers<Error | null>();
@@ -111,4 +114,17 @@ export function makeDatabases({
     random: ports?.random ?? new SystemRandom(),
     clock: ports?.clock ?? SYSTEM_CLOCK,
   });
+}
+
+/** The command of release 0.7 has left the plan of its recovery to the node. */
+async function planIfMissing({ directory, logger, ports }: NodeOptions): Promise<void> {
+  if (loadRecovery(ports?.disk ?? new NodeDisk(), directory)?.plan !== null) return;
+  const { planAtStart } = await import('./recovery/finish.ts');
+  const {
+    disk,
+    clock = SYSTEM_CLOCK,
+    random = new SystemRandom(),
+    sql = THREADED_SQL,
+  } = ports ?? {};
+  await planAtStart(directory, logger, disk && { disk, clock, random, sql });
 }

@@ -1,12 +1,10 @@
 /** Recovers a copy of a disk as an operator would, and reads all that the node then serves. */
 
-import { isDeepStrictEqual } from 'node:util';
-
 import { messageOf } from '../../../src/base/pure/errors.ts';
 import type { DatabaseRecord } from '../../../src/cluster/catalog/records.ts';
 import { NodeDatabases } from '../../../src/cluster/databases/databases.ts';
 import { recoveryPathIn } from '../../../src/cluster/databases/recovery.ts';
-import { writeImage } from '../../common/disk-image.ts';
+import { type DiskImage, writeImage } from '../../common/disk-image.ts';
 import type { Draw } from '../../common/random.ts';
 import { SimulatedKernel } from '../../volume/kernel.ts';
 import type { Cluster } from '../cluster.ts';
@@ -79,8 +77,8 @@ export class CopyRecovery {
     using _restores = holdRestores();
     writeImage(machine.disk, this.#copy.image);
     await planCopy(world, machine);
-    if (!isDeepStrictEqual(machine.disk.image('written').files, this.#copy.image.files))
-      return { kind: 'a dry run that writes', text: 'the dry run has changed a file' };
+    const changed = changedFilesOf(this.#copy.image, machine.disk.image('written')).join(', ');
+    if (changed !== '') return { kind: 'a dry run that writes', text: `it has changed ${changed}` };
     const plan = await recoverCopy(world, machine, acceptsLoss);
     if (typeof plan === 'string') return { kind: 'a refusal', text: plan };
     machine.start();
@@ -172,6 +170,13 @@ export class CopyRecovery {
     if (outcome.kind === 'done') return null;
     return `cannot ${what}: ${outcome.kind === 'error' ? messageOf(outcome.error) : outcome.kind}`;
   }
+}
+
+function changedFilesOf(before: DiskImage, after: DiskImage): string[] {
+  const isSame = (one?: Uint8Array, other?: Uint8Array): boolean =>
+    one !== undefined && other !== undefined && Buffer.compare(one, other) === 0;
+  const paths = new Set([...before.files.keys(), ...after.files.keys()]);
+  return [...paths].filter((path) => !isSame(before.files.get(path), after.files.get(path)));
 }
 
 /** A restore that was asked for before the loss would go on, and replace the recovered state. */

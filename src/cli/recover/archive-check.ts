@@ -6,10 +6,10 @@ import { pathToFileURL } from 'node:url';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { ClusterId } from '../../base/pure/ids.ts';
 import { parseKeys } from '../../cluster/archive/encrypted-store.ts';
-import { type NewerInArchive, newerInArchive } from '../../cluster/archive/newer.ts';
 import { openStore } from '../../cluster/archive/open-store.ts';
 import { openArchive } from '../../cluster/archive/restore.ts';
 import type { Survivor } from '../../cluster/databases/survivor.ts';
+import type { Planned, Planner } from '../../node/recovery/plan.ts';
 import type { RecoverOptions } from './options.ts';
 
 /** The result. `writtenMs` is when the archive was last written. */
@@ -25,11 +25,10 @@ export type ArchiveCheck =
   | {
       readonly kind: 'compared';
       readonly url: string;
-      readonly writer: ClusterId;
       readonly writtenMs: number;
       /** Whether a node has written to it during the check. */
       readonly isGrowing: boolean;
-      readonly newer: readonly NewerInArchive[];
+      readonly planned: Planned;
     };
 
 const FILE = 'file://';
@@ -41,6 +40,7 @@ const WATCH_MS = 2000;
 /** Reads the archive that is given, or else the directory that the node's catalog names. */
 export async function checkArchive(
   survivor: Survivor,
+  planner: Pick<Planner, 'withArchive'>,
   { archive, archiveKey }: RecoverOptions,
 ): Promise<ArchiveCheck> {
   const { archivePlace } = survivor;
@@ -59,7 +59,8 @@ export async function checkArchive(
   const store = openStore(given, requests.signal);
   const { place: url } = store;
   try {
-    const { manifest, damage } = await openArchive({ store, keys });
+    const reader = await openArchive({ store, keys });
+    const { manifest, damage } = reader;
     const survived = survivor.survivedFor(manifest.cluster);
     if (survived === null || manifest.cluster !== survived.cluster) {
       const reason = `The node does not know its writer, the cluster ${manifest.cluster}`;
@@ -68,14 +69,14 @@ export async function checkArchive(
         survivor.archiveWriter === own && manifest.replaced?.some((one) => one.cluster === own);
       return { kind: 'unchecked', url, reason, ...(isReplaced && { successor: manifest.cluster }) };
     }
-    const newer = newerInArchive(manifest, survived);
-    if (damage !== null && newer.length === 0) return { kind: 'unchecked', url, reason: damage };
+    const planned = await planner.withArchive(reader);
+    if (damage !== null && planned.newer.length === 0)
+      return { kind: 'unchecked', url, reason: damage };
     const isRecent = Date.now() - manifest.timeMs < RECENT_MS;
     if (isRecent) await setTimeout(WATCH_MS);
     const later = isRecent ? (await openArchive({ store, keys })).manifest : manifest;
     const isGrowing = later.number > manifest.number;
-    const writer = survived.cluster;
-    return { kind: 'compared', url, writer, writtenMs: manifest.timeMs, isGrowing, newer };
+    return { kind: 'compared', url, writtenMs: manifest.timeMs, isGrowing, planned };
   } catch (error) {
     if (!(error instanceof QuorliteError)) throw error;
     return { kind: 'unchecked', url, reason: messageOf(error) };

@@ -1,13 +1,15 @@
+import type { Preference, Side } from '../../cluster/databases/recovery-plan.ts';
 import { nodeDataOption } from '../machine/installed.ts';
 import { type AccessOptions, accessOptions } from '../options/access.ts';
 import { option, optional, type OptionTable, shared } from '../options/table.ts';
-import { flag, secret, text } from '../options/value.ts';
+import { choiceList, flag, secret, text, ValueError, type ValueType } from '../options/value.ts';
 
 /** Options of `quorlite recover`. `data` is the absolute path of the data directory. */
 export interface RecoverOptions extends Omit<AccessOptions, 'url'> {
   readonly data: string;
   readonly archive: string | null;
   readonly archiveKey: string | null;
+  readonly prefer: Preference | null;
   readonly acceptLoss: boolean;
   readonly separate: boolean;
   readonly dryRun: boolean;
@@ -28,6 +30,9 @@ export const recoverOptions: OptionTable<RecoverOptions> = {
     }),
   ),
   archiveKey: shared(optional(secret('key'), { about: 'the key, if the archive is encrypted' })),
+  prefer: optional(preference(), {
+    about: 'of two pasts, take that of the node or of the archive; NAME=node chooses for one name',
+  }),
   acceptLoss: option(flag(), {
     about: "use only this node's data, although the archive or another node has more",
     default: 'false',
@@ -50,3 +55,25 @@ export const recoverOptions: OptionTable<RecoverOptions> = {
   }),
   ...loginOptions,
 };
+
+function preference(): ValueType<Preference> {
+  const list = choiceList('source');
+  return {
+    ...list,
+    parse(value) {
+      let all: Side | null = null;
+      const byName: [string, Side][] = [];
+      for (const item of list.parse(value)) {
+        const [, name, side] = /^(?:(.+)=)?(node|archive)$/.exec(item) ?? [];
+        if (side !== 'node' && side !== 'archive')
+          throw new ValueError(
+            `${JSON.stringify(item)} is not node, archive, NAME=node or NAME=archive`,
+          );
+        if (name !== undefined) byName.push([name, side]);
+        else if (all === null) all = side;
+        else throw new ValueError('give either node or archive, and a name with any other choice');
+      }
+      return { all, byName };
+    },
+  };
+}

@@ -1,7 +1,13 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { ClusterId } from '../../base/pure/ids.ts';
+import {
+  NO_PREFERENCE,
+  type Preference,
+  type RecoveryPlan,
+} from '../../cluster/databases/recovery-plan.ts';
 import { openSurvivor, type Survivor } from '../../cluster/databases/survivor.ts';
 import { decideRecovery, livingCluster } from '../../node/recovery/decision.ts';
+import { plannerFor, usePlan } from '../../node/recovery/plan.ts';
 import { confirm } from '../confirm.ts';
 import { withPassword } from '../connect.ts';
 import { createLogger } from '../logger.ts';
@@ -75,7 +81,7 @@ async function recoverStopped(options: Options, isInstalled: boolean): Promise<n
     const onlyShows = dryRun || (json && !yes);
     if (decision.kind === 'refuse' && !onlyShows) throw refusal(decision.text);
     const isWanted = !onlyShows && (yes || (await confirm('Create the new cluster?')));
-    if (decision.kind === 'recover') survivor.useArchive(decision.archive, writerOf(found.archive));
+    if (decision.kind === 'recover') usePlan(survivor, found.planned, decision.archive);
     const cluster = isWanted ? await survivor.makeCluster(purpose) : null;
     const outcome = { cluster, purpose, isInstalled } as const;
     process.stdout.write(json ? toJson(found, cluster) : nextSteps(found, outcome));
@@ -86,33 +92,45 @@ async function recoverStopped(options: Options, isInstalled: boolean): Promise<n
 }
 
 async function examine(survivor: Survivor, options: Options, isInstalled: boolean): Promise<Found> {
+  const { prefer, acceptLoss: acceptsLoss } = options;
+  const preference = prefer ?? NO_PREFERENCE;
+  const planner = await plannerFor(survivor, { preference, acceptsLoss });
   if (options.separate) {
     const decision = { kind: 'recover', archive: 'given up' } as const;
-    return { ...survivor, others: [], archive: { kind: 'none' }, decision };
+    const planned = { ...planner.alone, plan: { ...planner.alone.plan, comparison: null } };
+    return { ...survivor, others: [], archive: { kind: 'none' }, decision, planned };
   }
   const { own, isBareWitness } = survivor;
   const [others, archive] = await Promise.all([
     askOthers(own, await withPassword(options)),
-    checkArchive(survivor, options),
+    checkArchive(survivor, planner, options),
   ]);
-  const survived = survivor.survivedFor(writerOf(archive));
+  const planned = archive.kind === 'compared' ? archive.planned : planner.alone;
+  checkNames(preference, planned.plan);
   const decision = decideRecovery({
     own,
     // The configuration of an installed witness lets it be nothing else.
     isBareWitness: isInstalled ? own.isWitness : isBareWitness,
     others,
     successor: survivor.successor ?? successorIn(archive),
-    newer: archive.kind === 'compared' ? archive.newer : [],
+    comparison: planned.plan.comparison,
+    preference,
     isArchiveGrowing: archive.kind === 'compared' && archive.isGrowing,
     isArchiveUnreadable: isInstalled && options.archive !== null && archive.kind === 'unchecked',
-    earlier: survived?.archive ?? 'optional',
-    acceptsLoss: options.acceptLoss,
+    earlier: planned.survived?.archive ?? 'optional',
+    acceptsLoss,
   });
-  return { ...survivor, others, archive, decision };
+  return { ...survivor, others, archive, decision, planned };
 }
 
-function writerOf(archive: ArchiveCheck): ClusterId | null {
-  return archive.kind === 'compared' ? archive.writer : null;
+/** A misspelt name must not leave its choice to the general one. */
+function checkNames({ byName }: Preference, { own, comparison }: RecoveryPlan): void {
+  const known = new Set([...own, ...(comparison?.choices ?? [])].map(({ name }) => name));
+  const [unknown] = byName.find(([name]) => !known.has(name)) ?? [];
+  if (unknown !== undefined)
+    throw refusal(
+      `--prefer names ${JSON.stringify(unknown)}, but no volume or database has that name`,
+    );
 }
 
 function successorIn(archive: ArchiveCheck): ClusterId | null {

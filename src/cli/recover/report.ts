@@ -1,5 +1,4 @@
 import type { ClusterId } from '../../base/pure/ids.ts';
-import { isMetadataDatabase } from '../../cluster/catalog/names.ts';
 import type { ArchiveUse } from '../../cluster/catalog/survived.ts';
 import type { KeptDatabase, Survivor } from '../../cluster/databases/survivor.ts';
 import { CATALOG_NAME } from '../../cluster/local/node-logs.ts';
@@ -10,6 +9,8 @@ import {
   type OtherMember,
   type RecoveryDecision,
 } from '../../node/recovery/decision.ts';
+import { linesOf, type PlanLine } from '../../node/recovery/plan-lines.ts';
+import type { Planned } from '../../node/recovery/plan.ts';
 import type { RecoveryPurpose } from '../../replication/host/recover.ts';
 import { columnLines } from '../output.ts';
 import { visible } from '../shell/cell.ts';
@@ -23,6 +24,7 @@ export type Found = Pick<
   readonly others: readonly OtherMember[];
   readonly decision: RecoveryDecision;
   readonly archive: ArchiveCheck;
+  readonly planned: Planned;
 };
 
 /** What the command has done. `cluster` is the new cluster, or null if nothing has changed. */
@@ -63,12 +65,14 @@ ${lines.join('\n')}`;
   if (purpose === 'separate') {
     return `${state}
 
+${planText(found)}
+
 The new cluster is node ${id} alone, with this data and these users. It has no sinks, and writes
 neither to the archive nor to the automatic backups of the original. Do this only on a clone.
 
 `;
   }
-  const sources = `${state}\n\n${sourceLines(found).join('\n')}${archiveText(archive)}\n\n`;
+  const sources = `${state}\n\n${sourceLines(found).join('\n')}${archiveText(archive)}\n\n${planText(found)}\n\n`;
   if (decision.kind === 'refuse') return sources;
   return `${sources}${lossLines(found, decision.archive).join('\n')}
 
@@ -117,11 +121,26 @@ export function toJson(found: Found, recovered: ClusterId | null): string {
     databases,
     others,
     archive,
+    plan: linesOf(found.planned.plan),
     lacking,
     refusal,
     recovered,
   };
   return `${JSON.stringify(document, null, 2)}\n`;
+}
+
+function planText({ planned: { plan } }: Found): string {
+  const cellsOf = ({ kind, name, outcome, time, givenUp }: PlanLine): string[] => [
+    `${kind} ${name}`,
+    outcome,
+    time ?? '-',
+    givenUp.join('; '),
+  ];
+  const rows = [['plan', 'result', 'as of', 'given up'], ...linesOf(plan).map(cellsOf)];
+  const source = plan.comparison?.catalog ?? 'node';
+  if (source !== 'node')
+    rows.push(['names, settings, users', source === 'archive' ? 'from archive' : source, '-', '']);
+  return columnLines(rows).join('\n');
 }
 
 function sourceLines(found: Found): string[] {
@@ -145,9 +164,15 @@ function cellsOf(other: OtherMember, { own, databases }: Found): [time: string, 
     case 'recovered':
       return ['-', 'is a new cluster'];
     case 'survivor': {
-      const ahead = new Set(groupsAhead(other.logs, own));
-      const names = databases.filter(({ group }) => ahead.has(group)).map(nameOf);
-      const more = names.length === 0 ? 'has nothing more' : `has MORE of ${names.join(', ')}`;
+      const namesOf = (groups: readonly number[]): string =>
+        databases
+          .filter(({ group }) => groups.includes(group))
+          .map(nameOf)
+          .join(', ');
+      const ahead = namesOf(groupsAhead(other.logs, own));
+      const behind = namesOf(groupsAhead(own, other.logs));
+      const less = behind === '' ? '' : `, and LESS of ${behind}`;
+      const more = ahead === '' ? 'has nothing more' : `has MORE of ${ahead}${less}`;
       return [lastWriteOf(other.logs) ?? '-', other.logs.isWitness ? `a witness, ${more}` : more];
     }
   }
@@ -158,8 +183,9 @@ function archiveText(archive: ArchiveCheck): string {
   if (archive.kind === 'unchecked')
     return `\n\nThe archive was NOT COMPARED with this node. ${visible(archive.reason)}.
 To compare them now, give the node's --archive and --archive-key.`;
-  if (archive.newer.length === 0) return '\n\nThe archive has nothing that this node lacks.';
-  const rows = archive.newer.map(({ kind, name, volume, timeMs }) => [
+  if (archive.planned.newer.length === 0)
+    return '\n\nThe archive has nothing that this node lacks.';
+  const rows = archive.planned.newer.map(({ kind, name, volume, timeMs }) => [
     volume === null ? name : `volume ${volume}`,
     CHANGES[kind],
     timeText(timeMs),
@@ -168,18 +194,23 @@ To compare them now, give the node's --archive and --archive-key.`;
 }
 
 function lossLines(found: Found, use: ArchiveUse): string[] {
-  const { archive, databases, own, others } = found;
+  const { archive, own, others } = found;
   const lines: string[] = [];
   if (use === 'required')
-    lines.push('The node takes these changes before it serves. Its own data stays in the history.');
+    lines.push('The node needs the archive at its start. What that replaces stays in the history.');
   else if (use === 'optional' && archive.kind === 'unchecked')
     lines.push('If the node can read the archive at its start, it takes what is newer there.');
   else if (use === 'given up' && archive.kind !== 'none')
     lines.push('Changes that only the archive has will be lost.');
-  if (databases.some(({ name }) => name !== null && isMetadataDatabase(name)))
-    lines.push('Each volume continues from the last moment of which all its files are left.');
-  if (databases.some(({ group, name }) => name !== null && found.withoutCopy.includes(group)))
-    lines.push('A load, restore or fork without a copy is taken back, unless the archive has it.');
+  const outcomes = new Set(
+    linesOf(found.planned.plan)
+      .filter(({ kind }) => kind === 'volume')
+      .map(({ outcome }) => outcome),
+  );
+  if (outcomes.has('left out'))
+    lines.push('A volume that is left out keeps its files, but cannot be mounted.');
+  if (outcomes.has('unproven'))
+    lines.push('An unproven volume may have missing files, or files of different times.');
   const givenUp = givenUpBy(own, others).join(', ');
   if (givenUp !== '') {
     const unless =
@@ -198,7 +229,7 @@ function lossLines(found: Found, use: ArchiveUse): string[] {
 function archiveDocument(archive: ArchiveCheck): object | null {
   if (archive.kind === 'none') return null;
   if (archive.kind === 'unchecked') return { url: archive.url, error: archive.reason };
-  const newer = archive.newer.map(({ kind, name, timeMs }) => ({
+  const newer = archive.planned.newer.map(({ kind, name, timeMs }) => ({
     name,
     kind,
     time: timeText(timeMs),

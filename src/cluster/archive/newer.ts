@@ -2,12 +2,14 @@
 
 import { must } from '../../base/pure/assert.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
-import { type Moment, timeText } from '../../database/history/moment.ts';
+import { timeText } from '../../database/history/moment.ts';
 import { metadataVolumeOf } from '../../sqlite/request/database-settings.ts';
 import type { LostSince } from '../catalog/lost-periods.ts';
 import { hashOfUsers, type Survived, type SurvivedLog } from '../catalog/survived.ts';
 import { volumeOf } from '../catalog/volume-rules.ts';
-import { type Archived, groupOf, keyOf, lastWritten, type Manifest } from './manifest.ts';
+import type { SurvivingCatalog } from '../databases/surviving-data.ts';
+import { catalogOrderOf } from './catalog-order.ts';
+import { type Archived, type End, groupOf, keyOf, lastWritten, type Manifest } from './manifest.ts';
 
 /** A change that only the archive has. */
 export interface NewerInArchive {
@@ -24,21 +26,35 @@ export interface NewerInArchive {
 /** A group that the survivor's cluster has archived. */
 export type ArchivedGroup = Archived & { readonly id: GroupId };
 
+/** Whether a survivor's log of a group is known to pass through a state, by its digest. */
+export type HasState = (group: GroupId, state: Pick<End, 'index' | 'digest'>) => boolean;
+
+/** Which side has the later names, settings and users. With `two pasts`, either may. */
+export type LaterCatalog = 'node' | 'archive' | 'two pasts';
+
+/** What is compared with an archive. */
+export interface ComparedNode {
+  readonly survived: Survived;
+  readonly hasState: HasState;
+  readonly laterCatalog: LaterCatalog;
+}
+
 type OwnLog = SurvivedLog & { readonly id: GroupId };
 
 /** A message names at most so many databases. */
 const NAMES_MAX = 5;
 
-/** Returns what an archive of `survived.cluster` has, and the survivor lacks. */
-export function newerInArchive(manifest: Manifest, survived: Survived): NewerInArchive[] {
+/** Returns what an archive of `survived.cluster` has, and the survivor is not known to have. */
+export function newerInArchive(manifest: Manifest, node: ComparedNode): NewerInArchive[] {
+  const { survived } = node;
   if (survived.takenThrough === lastWritten(manifest)) return [];
-  const isLater = hasLaterCatalog(manifest, survived);
+  const isLater = node.laterCatalog !== 'node';
   const logs = namedLogsOf(survived);
   const compared = [...lineagesIn(manifest, survived)].map(([lineage, groups]) => {
     const last = must(groups.at(-1), () => `The lineage ${lineage} is empty`);
     const own = logs.get(lineage);
     const isRenamed = isLater && own !== undefined && own.name !== last.name;
-    const kind = changeOf(groups, own, survived) ?? (isRenamed ? ('name' as const) : null);
+    const kind = changeOf(groups, own, node) ?? (isRenamed ? ('name' as const) : null);
     return { kind, lineage, last, isOwn: own !== undefined };
   });
   const changed = compared.filter(({ kind }) => kind !== null);
@@ -67,7 +83,8 @@ export function missedBy(survived: Survived, manifest: Manifest): LostSince[] {
     const archived = lineages.get(lineage)?.find(({ id }) => id >= own.id);
     if (archived === undefined) continue;
     const end = archived.spans.at(-1)?.end;
-    const lacksWrites = !own.hasCopy || (end && lacksState(survived, archived.id, end));
+    const lacksWrites =
+      !own.hasCopy || (end !== undefined && (archived.id > own.id || end.index > own.index));
     if (lacksWrites) missed.push([own.id, own.clockMs]);
     const changes = [...archived.renames.map(({ untilMs }) => untilMs), archived.endedMs ?? 0];
     const changedMs = changes.find((ms) => ms > survived.catalogMs);
@@ -76,8 +93,19 @@ export function missedBy(survived: Survived, manifest: Manifest): LostSince[] {
   return missed;
 }
 
-/** Whether the archive is right about names, settings and users. These have no log position. */
-export function hasLaterCatalog(manifest: Manifest, survived: Survived): boolean {
+/** Compares the names, settings and users of an archive with those of the survivor's catalog. */
+export function laterCatalogOf(
+  manifest: Manifest,
+  survived: Survived,
+  found: SurvivingCatalog,
+): LaterCatalog {
+  const order = catalogOrderOf(manifest, found);
+  if (order === 'unknown') return seemsLater(manifest, survived) ? 'archive' : 'node';
+  return order === 'same' ? 'node' : order;
+}
+
+/** Release 0.7 gave these changes no marks, so only the newest group and the time are left. */
+function seemsLater(manifest: Manifest, survived: Survived): boolean {
   const groups = [...lineagesIn(manifest, survived).values()].flat();
   const newestId = groups.reduce((newest, { id }) => Math.max(newest, id), 0);
   if (newestId > survived.newestId) return true;
@@ -97,14 +125,17 @@ export function lineagesIn(
   return Map.groupBy(groups, ({ lineage }) => groupOf(lineage));
 }
 
-/** Whether the survivor has never reached a state of a group. */
-export function lacksState({ logs, newestId }: Survived, id: GroupId, state: Moment): boolean {
-  const own = logs[id];
-  if (own === undefined) return id > newestId;
-  if (own.name === null || state.index > own.index) return true;
-  // A deposed leader can have a longer log of uncommitted entries, so the time matters too. But the
-  // archive gives a database without writes the time of its own copy.
-  return own.clockMs > 0 && state.clockMs > own.clockMs;
+function lacksState(
+  { survived, hasState, laterCatalog }: ComparedNode,
+  id: GroupId,
+  end: End,
+): boolean {
+  const own = survived.logs[id];
+  // In another past, the survivor may have given the same number to another group.
+  if (own === undefined)
+    return id > survived.newestId || (laterCatalog === 'two pasts' && !hasState(id, end));
+  if (own.name === null || end.index > own.index) return true;
+  return end.digest !== own.digest && !hasState(id, end);
 }
 
 /** Summarizes a result of `newerInArchive` that is not empty. */
@@ -124,7 +155,7 @@ function namedLogsOf({ logs }: Survived): Map<GroupId, OwnLog> {
 function changeOf(
   groups: readonly ArchivedGroup[],
   own: OwnLog | undefined,
-  survived: Survived,
+  node: ComparedNode,
 ): 'writes' | 'drop' | null {
   const last = must(groups.at(-1), () => 'A lineage is empty');
   if (last.endedMs !== null) return own !== undefined && own.id <= last.id ? 'drop' : null;
@@ -132,7 +163,7 @@ function changeOf(
   const end = stored?.spans.at(-1)?.end;
   if (stored === undefined || end === undefined) return null;
   // Even content that a load has replaced is better than none.
-  return own?.hasCopy === false || lacksState(survived, stored.id, end) ? 'writes' : null;
+  return own?.hasCopy === false || lacksState(node, stored.id, end) ? 'writes' : null;
 }
 
 function lastMsOf({ spans, endedMs, sinceMs }: Archived): number {

@@ -1,9 +1,10 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { ClusterId } from '../../base/pure/ids.ts';
 import type { Notes } from '../catalog/archive-notes.ts';
+import type { Catalog } from '../catalog/records.ts';
 import { survivedIn } from '../catalog/survived.ts';
 import { lastWritten, type Manifest } from './manifest.ts';
-import { newerInArchive, newerText } from './newer.ts';
+import { type HasState, laterCatalogOf, newerInArchive, newerText } from './newer.ts';
 import type { Reader } from './reader.ts';
 
 /** A cluster that wants to write an archive. */
@@ -12,6 +13,8 @@ export interface Claimant {
   /** Whether it has written with the keys that the archive has. */
   readonly isKnown: boolean;
   readonly notes: Notes;
+  readonly catalog: Catalog;
+  readonly hasState: HasState;
 }
 
 /** Says whether the cluster was restored from the archive's owner, and that has written since. */
@@ -49,20 +52,20 @@ export function checkOwner(reader: Reader, claimant: Claimant): void {
     const text = 'this cluster has only a part of it. Finish the restore with --restore-from';
     throw new QuorliteError('wrong-cluster', text);
   }
-  checkNothingIsLost(manifest, notes);
+  checkNothingIsLost(manifest, claimant);
 }
 
 /** After a takeover, the last state of the archive is that of the recovered node. */
-function checkNothingIsLost(manifest: Manifest, notes: Notes): void {
-  const survived = survivedIn(notes);
+function checkNothingIsLost(manifest: Manifest, claimant: Claimant): void {
+  const survived = survivedIn(claimant.notes);
   if (survived?.cluster !== manifest.cluster || survived.archive === 'given up') return;
-  const newer = newerInArchive(manifest, survived);
+  const laterCatalog = laterCatalogOf(manifest, survived, claimant);
+  const newer = newerInArchive(manifest, { ...claimant, survived, laterCatalog });
   if (newer.length === 0) return;
   throw new QuorliteError(
     'wrong-cluster',
-    `it has ${newerText(newer)} that the recovered node lacked. To get them back, start all ` +
-      'nodes with --restore-from and new data directories, and keep the present ones. ' +
-      'To go on without them, give this ' +
-      'cluster a URL of its own, or repeat quorlite recover with --accept-loss',
+    `it has ${newerText(newer)} that the recovered node may lack. Stop the nodes, and repeat ` +
+      'quorlite recover on one of them, with the archive. It shows both sides, and lets you ' +
+      'choose. Or give this cluster a URL of its own',
   );
 }

@@ -11,6 +11,7 @@ import { encodeText } from '../../base/pure/bytes.ts';
 import type { ClusterId } from '../../base/pure/ids.ts';
 import { below } from '../../base/pure/prng.ts';
 import { isExternal, nullIf } from '../../base/system/failures.ts';
+import { statesInHistory } from '../../database/history/log-blocks.ts';
 import { claimed, type KeysCopy, keysIn, type Notes, readNotes } from '../catalog/archive-notes.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
 import { type Access, EncryptedStore, NUMBER_MAX, numbered, numberOf } from './encrypted-store.ts';
@@ -55,7 +56,8 @@ export async function takeOver(parts: Parts, options: TakeOver): Promise<LogWrit
   // In this order, so that the catalog has all that an earlier writer has put into the archive.
   const claim = new Claim(parts, await currentNotes(parts), options.isLeading);
   const isKnown = copy !== null && idOf(copy.name, copy.text) === old?.id;
-  const claimant = { cluster, isKnown, notes: claim.notes };
+  const own = { catalog: parts.agent.catalog, hasState: statesInHistory(parts.node.history) };
+  const claimant = { ...own, cluster, isKnown, notes: claim.notes };
   takeover.onRead(reader, claimant, options.store.place);
   checkOwner(reader, claimant);
   if (originOf(reader.manifest, claimant) === 'silent' && !takeover.hasExpired(readAt)) {
@@ -83,8 +85,8 @@ export async function takeOver(parts: Parts, options: TakeOver): Promise<LogWrit
     keys = openKeys(name, nextKeys(old, options, random), options.keys);
     if (!(await plain.add(name, encodeText(keys.text), isConditional))) throw Outdated.by(name);
   }
-  const own: KeysCopy = { place: options.store.place, name: keys.name, text: keys.text };
-  await claim.note({ keys: JSON.stringify(own), writer: cluster });
+  const ownKeys: KeysCopy = { place: options.store.place, name: keys.name, text: keys.text };
+  await claim.note({ keys: JSON.stringify(ownKeys), writer: cluster });
   const output = { store: new EncryptedStore(options.store, keys), random, compress };
   const log = new LogWriter(output, reader, isConditional ? null : end);
   if (restarts) await log.restart(start, reader.damage === null ? null : clock.calendar());

@@ -4,7 +4,6 @@
  * a drop ends that, because it ends the group.
  */
 
-import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { Change } from './ask.ts';
 import type { Row } from './records.ts';
@@ -15,8 +14,9 @@ const TABLE: Change = ['CREATE TABLE IF NOT EXISTS left_out (holder INTEGER PRIM
 export const ALL_LEFT_OUT = 'SELECT holder FROM left_out';
 
 /** What can be done with such a volume. */
-export const LEFT_OUT_REMEDY =
-  'Restore an earlier time, or drop the volume. To use its files as they are, export or fork it';
+export const LEFT_OUT_REMEDY: string =
+  'Restore an earlier time, or drop the volume. To use its files as they are, stop the node, ' +
+  'and repeat quorlite recover with --accept-loss';
 
 /** Returns the statements that leave a volume out, or that end this. */
 export function setLeftOut(metadata: GroupId, isLeftOut: boolean): Change[] {
@@ -29,10 +29,4 @@ export function setLeftOut(metadata: GroupId, isLeftOut: boolean): Change[] {
 /** Interprets the result of `ALL_LEFT_OUT`. */
 export function leftOutIn(rows: readonly Row[]): Set<GroupId> {
   return new Set(rows.map(({ holder }) => Number(holder)));
-}
-
-/** Returns the error for a mount of such a volume. */
-export function leftOutError(volume: string): QuorliteError {
-  const text = `a recovery has found no consistent state of the volume ${volume}`;
-  return new QuorliteError('invalid-request', `${text}. ${LEFT_OUT_REMEDY}`);
 }

@@ -19,6 +19,8 @@ export interface SurvivedLog {
   readonly index: Index;
   /** The time of its last write. */
   readonly clockMs: number;
+  /** The digest of its last entry. Release 0.7 has not written this. */
+  readonly digest?: string;
 }
 
 /**

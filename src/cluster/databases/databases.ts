@@ -53,7 +53,12 @@ import {
   type MemberPorts,
 } from './member.ts';
 import { Readiness } from './readiness.ts';
-import { loadRecovery, noteRecovery, type Recovery } from './recovery.ts';
+import {
+  loadRecovery,
+  noteRecovery,
+  type Recovery,
+  removeLeftoversOfRecovery,
+} from './recovery.ts';
 import { renameDatabase } from './rename.ts';
 
 /** The databases of a cluster, as the clients of one node use and manage them. */
@@ -165,6 +170,7 @@ export class NodeDatabases implements DatabaseRegistry {
       },
     );
     this.#member = member;
+    removeLeftoversOfRecovery(node.opened.disk, node.opened.storage.directory.path);
     const recovery = loadRecovery(node.opened.disk, node.opened.storage.directory.path);
     if (recovery !== null) {
       const release = this.readiness.hold('the recovery has not ended yet');

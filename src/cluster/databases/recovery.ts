@@ -8,6 +8,7 @@
  * copies, and the node takes their operations back before the reconciler can end them.
  */
 
+import { removeFlatFolder } from '../../base/disk/copy-file.ts';
 import type { Disk } from '../../base/disk/disk.ts';
 import { replaceFile } from '../../base/disk/replace-file.ts';
 import { decodeText, encodeText } from '../../base/pure/bytes.ts';
@@ -15,6 +16,7 @@ import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
 import type { Random } from '../../base/pure/prng.ts';
 import { isOperational } from '../../base/system/failures.ts';
+import { scratchPathIn } from '../../replication/host/survivor.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { notedStart } from '../catalog/archive-notes.ts';
 import type { Change } from '../catalog/ask.ts';
@@ -28,6 +30,7 @@ import { volumeOfOperation } from '../catalog/volume-rules.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
 import type { Reconciler } from '../control/reconciler.ts';
 import { farAbove } from '../local/log-indexes.ts';
+import type { RecoveryPlan } from './recovery-plan.ts';
 
 /** The lost nodes may have made this many databases that the survivor's catalog lacks. */
 const LOST_GROUPS_MAX = 100_000;
@@ -55,6 +58,8 @@ export interface Recovery {
   readonly origins: readonly ClusterId[];
   /** What the archive must be compared with, if the cluster has one. */
   readonly survived: Survived | null;
+  /** Null if the command has made none, as in release 0.7. */
+  readonly plan: RecoveryPlan | null;
   /** The newest group from before the recovery. */
   readonly newestId: GroupId;
   /** Whether the catalog has the jumps. */
@@ -77,6 +82,7 @@ export function planRecovery(
     logs,
     lostCopies,
     survived,
+    plan,
     origins: given,
     newestId,
   }: { readonly logs: readonly SurvivingLog[] } & Omit<Recovery, 'jumps' | 'isNoted'>,
@@ -92,11 +98,13 @@ export function planRecovery(
     jumps.set(group, [from, to >= used ? to : farAbove(used, random)]);
   }
   const all = { ...earlier, ...Object.fromEntries(jumps) };
+  keepPlannedCopies(disk, directory);
   saveRecovery(disk, directory, {
     jumps: all,
     lostCopies,
     origins,
     survived,
+    plan,
     newestId: unfinished?.newestId ?? newestId,
     isNoted: false,
   });
@@ -113,6 +121,7 @@ export function loadRecovery(disk: Disk, directory: string): Recovery | null {
       lostCopies: [],
       origins: [],
       survived: null,
+      plan: null,
       newestId: 0,
       isNoted: false,
       ...(JSON.parse(text) as Pick<Recovery, 'jumps'>),
@@ -160,6 +169,30 @@ export function endRecovery({ node }: Parts): void {
   const { disk, storage } = node.opened;
   disk.remove(recoveryPathIn(storage.directory.path));
   disk.syncDirectory(storage.directory.path);
+  removeLeftoversOfRecovery(disk, storage.directory.path);
+}
+
+/** Deletes the files that an ended or aborted recovery has left. The directory must be locked. */
+export function removeLeftoversOfRecovery(disk: Disk, directory: string): void {
+  removeFlatFolder(disk, scratchPathIn(directory));
+  if (!disk.exists(recoveryPathIn(directory))) removeFlatFolder(disk, copiesPathIn(directory));
+}
+
+/** Returns the folder with the earlier states that a plan goes back to. */
+export function copiesPathIn(directory: string): string {
+  return `${directory}/recovered`;
+}
+
+/** Durably moves the earlier states of a plan out of the temporary folder. */
+export function keepPlannedCopies(disk: Disk, directory: string): void {
+  const scratch = scratchPathIn(directory);
+  const names = disk.list(scratch).filter((name) => name.endsWith('.copy'));
+  if (names.length === 0) return;
+  const kept = copiesPathIn(directory);
+  if (!disk.exists(kept)) disk.makeDirectory(kept);
+  for (const name of names) disk.rename(`${scratch}/${name}`, `${kept}/${name}`);
+  disk.syncDirectory(kept);
+  disk.syncDirectory(directory);
 }
 
 /** Returns the path of the file in a data directory. */
@@ -167,13 +200,14 @@ export function recoveryPathIn(directory: string): string {
   return `${directory}/recovered.json`;
 }
 
-function saveRecovery(disk: Disk, directory: string, recovery: Recovery): void {
+/** Durably replaces the file. */
+export function saveRecovery(disk: Disk, directory: string, recovery: Recovery): void {
   const text = JSON.stringify({ format: 1, ...recovery });
   replaceFile(disk, recoveryPathIn(directory), encodeText(text));
 }
 
 /** Adds the copies of SQLite files that belong to a lost copy of their volume's metadata. */
-function withRestoredFiles(catalog: Catalog, lostCopies: readonly GroupId[]): GroupId[] {
+export function withRestoredFiles(catalog: Catalog, lostCopies: readonly GroupId[]): GroupId[] {
   const lost = new Set(lostCopies.map((id) => catalog.databases.get(id)?.settings.volume));
   const files = catalog.operations.flatMap((operation) => {
     const volume = volumeOfOperation(catalog, operation);

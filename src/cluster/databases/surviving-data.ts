@@ -7,6 +7,7 @@ import type { DatabaseMachine } from '../../database/machine/machine.ts';
 import { CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
 import type { KeptDatabase } from '../../replication/host/survivor.ts';
 import { ALL_NOTES, type Notes } from '../catalog/archive-notes.ts';
+import { ALL_LEFT_OUT, leftOutIn } from '../catalog/left-out.ts';
 import { CatalogReader } from '../catalog/reader.ts';
 import type { Catalog } from '../catalog/records.ts';
 import { hashOfUsers, type Survived, survivedIn, type SurvivedLog } from '../catalog/survived.ts';
@@ -21,6 +22,8 @@ const NO_LOG = { term: 0, index: 0 };
 export interface SurvivingCatalog {
   readonly catalog: Catalog;
   readonly notes: Notes;
+  /** See `left-out.ts`. Only the catalog of a stopped node has it. */
+  readonly leftOut?: ReadonlySet<GroupId>;
 }
 
 /** Reads a catalog that has applied its whole log. */
@@ -32,8 +35,9 @@ export async function readSurvivingCatalog(machine: DatabaseMachine): Promise<Su
       }),
   );
   const [rows = []] = await reader.select([[ALL_NOTES]]);
+  const [leftOut = []] = await reader.select([[ALL_LEFT_OUT]]);
   const notes = Object.fromEntries(rows.map(({ key, value }) => [String(key), String(value)]));
-  return { catalog: await reader.read(), notes };
+  return { catalog: await reader.read(), notes, leftOut: leftOutIn(leftOut) };
 }
 
 /** Describes a stopped node as `logsOf` does a running one. */

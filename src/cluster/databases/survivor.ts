@@ -26,15 +26,17 @@ import { examineGroup, type KeptGroup, type Listed } from '../../replication/hos
 import {
   openSurvivor as openOver,
   type Survivor as HostSurvivor,
+  type SurvivorOptions,
 } from '../../replication/host/survivor.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { DEFAULT_SETTINGS } from '../../sqlite/request/database-settings.ts';
 import { keysIn } from '../catalog/archive-notes.ts';
 import { mayHave } from '../catalog/placement/placement.ts';
 import type { Catalog } from '../catalog/records.ts';
-import type { ArchiveUse, Survived } from '../catalog/survived.ts';
+import type { Survived } from '../catalog/survived.ts';
 import { READ_MS } from '../catalog/table.ts';
-import { loadRecovery, planRecovery, type SurvivingLog } from './recovery.ts';
+import type { RecoveryPlan } from './recovery-plan.ts';
+import { loadRecovery, planRecovery, type Recovery, type SurvivingLog } from './recovery.ts';
 import {
   remainsOf,
   readSurvivingCatalog,
@@ -58,8 +60,12 @@ export interface Survivor extends HostSurvivor {
   readonly withoutCopy: readonly GroupId[];
   /** Whether the node has only logs, and these do not give all the data. */
   readonly isBareWitness: boolean;
-  /** Says what the node does with a newer archive. Call it before `makeCluster`. */
-  useArchive(use: ArchiveUse, writer: ClusterId | null): void;
+  readonly ports: RecoveryPorts;
+  readonly found: SurvivingCatalog;
+  /** A recovery of this node that its start has yet to end. */
+  readonly unfinished: Recovery | null;
+  /** Says what the node does at its first start. Without this call, that start finds it out. */
+  usePlan(plan: RecoveryPlan, survived: Survived | null): void;
 }
 
 /** The node's own limits are not known here. With these, nothing that it has kept is deleted. */
@@ -72,16 +78,18 @@ export interface RecoveryPorts {
   readonly random: Random;
   readonly logger: Logger;
   readonly sql: SqlPort;
+  readonly journal?: SurvivorOptions<DatabaseMachine>['journal'];
 }
 
 /** The groups on a stopped node, and what its catalog says about them. */
-export interface Surviving {
+interface Surviving {
   readonly groups: readonly KeptGroup[];
   readonly records: Catalog['databases'];
   readonly newestId: GroupId;
   /** The clusters from which the node is separated; none if it takes the place of its cluster. */
   readonly origins: readonly ClusterId[];
   readonly survived: Survived | null;
+  readonly plan: RecoveryPlan | null;
 }
 
 /**
@@ -89,14 +97,12 @@ export interface Surviving {
  * @throws {QuorliteError} `configuration` if the directory holds no cluster data. Other possible
  * codes are `locked`, `corrupt`, `wrong-version`, `disk` and `disk-full`.
  */
-export async function openSurvivor(directory: string, logger: Logger): Promise<Survivor> {
-  const ports = {
-    disk: new NodeDisk(),
-    clock: SYSTEM_CLOCK,
-    random: new SystemRandom(),
-    logger,
-    sql: THREADED_SQL,
-  };
+export async function openSurvivor(
+  directory: string,
+  logger: Logger,
+  given?: Omit<RecoveryPorts, 'logger'>,
+): Promise<Survivor> {
+  const ports = { ...(given ?? systemPorts()), logger };
   const options = optionsOf(ports);
   let found = null as SurvivingCatalog | null;
   const unfinished = loadRecovery(ports.disk, directory);
@@ -104,6 +110,8 @@ export async function openSurvivor(directory: string, logger: Logger): Promise<S
     directory,
     version: VERSION,
     logger,
+    ports: given,
+    journal: given?.journal,
     lastWriteMsOf,
     openMachine: (place) => openDatabase({ ...options, ...place }),
     readNames: async (machine) => {
@@ -115,7 +123,7 @@ export async function openSurvivor(directory: string, logger: Logger): Promise<S
         groups,
         origins,
         records: read.catalog.databases,
-        survived,
+        ...planned,
         newestId: read.catalog.newestId,
       }),
   });
@@ -123,7 +131,10 @@ export async function openSurvivor(directory: string, logger: Logger): Promise<S
   const { clusterOfData: cluster, databases } = survivor;
   const survivedFor = (writer: ClusterId | null): Survived | null =>
     survivedForWriter({ cluster, found: read, databases, unfinished }, writer);
-  let survived = survivedFor(null);
+  let planned: Pick<Surviving, 'plan' | 'survived'> = {
+    plan: unfinished?.plan ?? null,
+    survived: survivedFor(null),
+  };
   const archivePlace = keysIn(read.notes)?.place ?? null;
   const lacksCopy = ({ group, last, isUnusable }: KeptGroup): boolean =>
     !isUnusable && last.index < Math.max(1, read.catalog.databases.get(group)?.begins ?? 0);
@@ -134,15 +145,26 @@ export async function openSurvivor(directory: string, logger: Logger): Promise<S
     ...remainsOf(survivor, read.catalog, survivor.databases),
     archivePlace,
     archiveWriter: read.notes.writer,
-    useArchive: (archive, writer) => {
-      const own = survivedFor(writer);
-      survived = own && { ...own, archive };
+    ports,
+    found: read,
+    unfinished,
+    usePlan: (plan, survived) => {
+      planned = { plan, survived };
     },
   };
 }
 
+function systemPorts(): Omit<RecoveryPorts, 'logger'> {
+  return {
+    disk: new NodeDisk(),
+    clock: SYSTEM_CLOCK,
+    random: new SystemRandom(),
+    sql: THREADED_SQL,
+  };
+}
+
 /** Returns the name and the nodes of each group. */
-export function listedIn(records: Catalog['databases']): ReadonlyMap<GroupId, Listed> {
+function listedIn(records: Catalog['databases']): ReadonlyMap<GroupId, Listed> {
   return new Map(
     records
       .values()
@@ -151,7 +173,7 @@ export function listedIn(records: Catalog['databases']): ReadonlyMap<GroupId, Li
 }
 
 /** Returns what opens the databases of a stopped node. */
-export function optionsOf(ports: RecoveryPorts): Omit<OpenDatabaseOptions, 'directory'> {
+function optionsOf(ports: RecoveryPorts): Omit<OpenDatabaseOptions, 'directory'> {
   const sqlite = new SharedSqlite({ random: ports.sql.random });
   const pool = poolOf(ports.sql, { clock: ports.clock, readWorkers: 1, functions: null });
   return {
@@ -170,7 +192,7 @@ export function optionsOf(ports: RecoveryPorts): Omit<OpenDatabaseOptions, 'dire
  *
  * @throws {QuorliteError} `disk`, `disk-full`
  */
-export async function moveLogEnds(
+async function moveLogEnds(
   ports: RecoveryPorts,
   stored: StoredNode,
   surviving: Surviving,
@@ -211,7 +233,10 @@ export async function moveLogEnds(
 }
 
 /** Returns the logs that go on, and the copies of decided operations that the node lacks. */
-function sortOut({ groups, records }: Surviving): { logs: SurvivingLog[]; lostCopies: GroupId[] } {
+export function sortOut({ groups, records }: Pick<Surviving, 'groups' | 'records'>): {
+  logs: SurvivingLog[];
+  lostCopies: GroupId[];
+} {
   const logs: SurvivingLog[] = [];
   const lostCopies: GroupId[] = [];
   for (const { group, last, isUnusable } of groups) {

@@ -6,6 +6,8 @@
  * much.
  */
 
+import { hash } from 'node:crypto';
+
 import { DirtyDirectories } from '../../base/disk/dirty-directories.ts';
 import type { Disk, DiskFile } from '../../base/disk/disk.ts';
 import { checkFreeSpace } from '../../base/disk/free-space.ts';
@@ -43,6 +45,11 @@ const SLOW_SYNC_MS = 250;
 /** Returns the folder that has a folder of blobs for each volume. */
 export function blobsPathOf(dataPath: string): string {
   return `${dataPath}/blobs`;
+}
+
+/** Returns the name of a volume's folder of blobs. A file system may take two names for the same. */
+export function blobKeyOf(volume: string): string {
+  return hash('sha256', volume).slice(0, 32);
 }
 
 /** Its methods throw a `QuorliteError` with the code `disk`, `disk-full` or `stopping`. */

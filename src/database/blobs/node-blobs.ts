@@ -4,8 +4,6 @@
  * its contents, and elections, membership and recovery need to know nothing of blobs.
  */
 
-import { hash } from 'node:crypto';
-
 import { FREE_BYTES } from '../../base/disk/free-space.ts';
 import { finished } from '../../base/disk/task.ts';
 import { must } from '../../base/pure/assert.ts';
@@ -24,7 +22,7 @@ import type { PinnedPages } from '../../sqlite/pages/versioned-pages.ts';
 import { type DatabaseSettings, metadataVolumeOf } from '../../sqlite/request/database-settings.ts';
 import { Pace } from '../history/pace.ts';
 import { failureOf } from '../state/failure.ts';
-import { blobsPathOf } from './files.ts';
+import { blobKeyOf, blobsPathOf } from './files.ts';
 import type { BlobId, BlobRef } from './format.ts';
 import { BlobPeers, type BlobPush, isVolumeKey } from './peers.ts';
 import { liveBlobsIn } from './rows.ts';
@@ -97,8 +95,7 @@ export class NodeBlobs implements EntryBlobs {
    * have no group, pin the result before any `await`; see `forgetIfUnused`.
    */
   ofVolume(name: string): VolumeBlobs {
-    // A file system may take two names for the same.
-    return this.#withKey(hash('sha256', name).slice(0, 32));
+    return this.#withKey(blobKeyOf(name));
   }
 
   /** Returns null unless the group is a folder. */

@@ -1,10 +1,12 @@
 /** Turns the entries of a log into blocks, so that the readers of the history can replay them. */
 
 import { must } from '../../base/pure/assert.ts';
+import type { GroupId } from '../../base/pure/ids.ts';
 import type { Entry, Index } from '../../replication/raft/entry.ts';
 import { decodeEntry, digestOf, FIRST_DIGEST } from '../state/entry.ts';
 import { BLOCK_BYTES, encodeEntries, entriesOf, type Point } from './block.ts';
 import type { StoredBlock } from './history-file.ts';
+import type { HistoryStore } from './store.ts';
 
 /**
  * Returns blocks for `entries`, which follow the state `after`. Each is encoded when it is read.
@@ -38,7 +40,14 @@ export function digestIn(blocks: Iterable<StoredBlock>, index: Index): string | 
   return null;
 }
 
-/** The same for one intact block that does not begin after `index`. */
+/** Returns a test of whether the history of a group passes through a state. */
+export function statesInHistory(
+  store: Pick<HistoryStore, 'entries'>,
+): (group: GroupId, state: Pick<Point, 'index' | 'digest'>) => boolean {
+  return (group, { index, digest }) => digestIn(store.entries(group, index - 1), index) === digest;
+}
+
+/** Like `digestIn`, for one intact block that does not begin after `index`. */
 export function digestInBlock(block: Uint8Array, index: Index): string | null {
   const next = entriesOf(block).find((entry) => entry.index >= index);
   if (next === undefined) return null;

@@ -8,7 +8,7 @@
  * first, and these hold old bytes, so applying them to a page that still has those changes nothing.
  */
 
-import { finished } from '../../base/disk/task.ts';
+import { finished, type Task } from '../../base/disk/task.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { Index } from '../../replication/raft/entry.ts';
@@ -44,6 +44,12 @@ export interface Source {
   readonly pace: Pace;
 }
 
+/** As much of a `Source` as rebuilds its states. Its blocks may also come from a log. */
+export interface StateSource extends Omit<Source, 'store' | 'end'> {
+  readonly store: Pick<HistoryStore, 'blocks' | 'entries' | 'segments'>;
+  readonly end: Pick<Point, 'index'> | null;
+}
+
 /** As much of a `Source` as lists its blocks. */
 export interface BlockSource extends Pick<Source, 'group' | 'pace'> {
   readonly store: Pick<HistoryStore, 'blocks'>;
@@ -70,7 +76,7 @@ export async function blocksOf(
 }
 
 /** Returns the checkpoints from which a replay can start, oldest first. */
-export async function startsOf(source: Source): Promise<Checkpoint[]> {
+export async function startsOf(source: StateSource): Promise<Checkpoint[]> {
   const [{ index }, present] = [checkpointOf(source.saved), presentOf(source)];
   const { store, group, pace } = source;
   const blocks = await blocksOf(source);
@@ -83,7 +89,7 @@ export async function startsOf(source: Source): Promise<Checkpoint[]> {
   return present === null ? earlier : [...earlier, present];
 }
 
-async function routeTo(source: Source, start: Checkpoint): Promise<RewindRoute> {
+async function routeTo(source: StateSource, start: Checkpoint): Promise<RewindRoute> {
   const direct = { own: start, steps: [] };
   const segments = source.store.segments(source.group);
   if (!coversIndex(segments, start.index)) return direct;
@@ -103,7 +109,12 @@ async function routeTo(source: Source, start: Checkpoint): Promise<RewindRoute> 
 }
 
 /** Returns the present checkpoint, if a replay can start from it. */
-export function presentOf({ store, group, saved, end }: Omit<Source, 'pace'>): Checkpoint | null {
+export function presentOf({
+  store,
+  group,
+  saved,
+  end,
+}: Omit<StateSource, 'pace'>): Checkpoint | null {
   const present = checkpointOf(saved);
   // After a restart, the entries that follow may come after later ones.
   for (const { kind, from, to } of store.blocks(group, present.index))
@@ -114,7 +125,7 @@ export function presentOf({ store, group, saved, end }: Omit<Source, 'pace'>): C
 }
 
 /** Returns the last checkpoint within `moment`. @throws {QuorliteError} `not-kept` */
-async function startOf(source: Source, moment: Moment): Promise<Checkpoint> {
+async function startOf(source: StateSource, moment: Moment): Promise<Checkpoint> {
   const starts = await startsOf(source);
   const start =
     starts.findLast((one) => isWithin(one, moment)) ??
@@ -129,7 +140,11 @@ async function startOf(source: Source, moment: Moment): Promise<Checkpoint> {
 }
 
 /** Makes `pages` the state `start`. @throws {QuorliteError} `corrupt` if they differ from it */
-export async function rewind(source: Source, start: Checkpoint, pages: PageFile): Promise<void> {
+export async function rewind(
+  source: StateSource,
+  start: Checkpoint,
+  pages: PageFile,
+): Promise<void> {
   const { saved, pace } = source;
   const inOrder = saved instanceof MainFile ? saved.inOrder(saved) : saved;
   const piece = new Uint8Array(PAGES_PER_TURN * PAGE_BYTES);
@@ -152,12 +167,16 @@ export async function rewind(source: Source, start: Checkpoint, pages: PageFile)
 }
 
 /** Applies the undo blocks back to `start`, and returns whether all of them were intact. */
-export async function undo(source: Source, start: Checkpoint, pages: PageFile): Promise<boolean> {
+export async function undo(
+  source: StateSource,
+  start: Checkpoint,
+  pages: PageFile,
+): Promise<boolean> {
   return follow(source, { ...(await routeTo(source, start)), start }, pages);
 }
 
 async function follow(
-  source: Source,
+  source: StateSource,
   { own, steps, start }: RewindRoute & { readonly start: Checkpoint },
   pages: PageFile,
 ): Promise<boolean> {
@@ -206,7 +225,7 @@ export interface BlockTaker extends Pick<Replay, 'isDone' | 'take'> {
 
 /** Feeds `replay` until it is done. @throws {QuorliteError} `not-kept` at a gap; `corrupt` */
 export async function forward(
-  { store, group, end, pace }: Source,
+  { store, group, end, pace }: StateSource,
   replay: BlockTaker,
 ): Promise<void> {
   const isAtEnd = (): boolean => replay.isDone || replay.read.index >= (end?.index ?? Infinity);
@@ -224,7 +243,11 @@ export async function forward(
 }
 
 /** Rebuilds the state at `moment` in `pages`. @throws {QuorliteError} `not-kept`, `corrupt` */
-export async function rebuild(source: Source, moment: Moment, pages: PageFile): Promise<Rebuilt> {
+export async function rebuild(
+  source: StateSource,
+  moment: Moment,
+  pages: PageFile,
+): Promise<Rebuilt> {
   const start = await startOf(source, moment);
   await rewind(source, start, pages);
   const replay = new Replay(pages, start, moment, stateOf(source.saved.mark).replies);
@@ -233,7 +256,11 @@ export async function rebuild(source: Source, moment: Moment, pages: PageFile): 
 }
 
 /** Returns the size of a state, without copying it. `pages` is scratch. @throws as `rebuild` */
-export async function pageCountAt(source: Source, index: Index, pages: PageFile): Promise<number> {
+export async function pageCountAt(
+  source: StateSource,
+  index: Index,
+  pages: PageFile,
+): Promise<number> {
   const moment = { ...LATEST, index };
   const start = await startOf(source, moment);
   pages.blank(start.pageCount);
@@ -265,7 +292,12 @@ export async function openRetired(
   const { disk, clock, path } = store.options;
   const isSettled = !disk.exists(`${path}/${group}.state.next`);
   const files = new StateDirectory({ disk, clock, path, isSettled }, String(group));
-  const found = await finished(store.opening.pass(() => recover(files)));
+  return await finished(store.opening.pass(() => openSaved(files)));
+}
+
+/** Opens a checkpoint for reading. A missing one has no pages. @throws {QuorliteError} */
+export function* openSaved(files: StateDirectory): Task<SavedPages & Disposable> {
+  const found = yield* recover(files);
   if (found.kind === 'unusable' && files.exists('main.db') && files.exists('main.state'))
     throw new QuorliteError('corrupt', found.reason);
   if (found.kind !== 'found')

@@ -120,15 +120,11 @@ export class PinnedFiles {
     return new HistoryFile(this.#disk, this.#pathOf(group, 'log')).blocks(-1);
   }
 
-  /** Returns the path of a snapshot file with one state of a group, which `recover` writes. */
-  copyPathOf(group: GroupId): string {
-    return this.#pathOf(group, 'copy');
-  }
-
   /** Saves the entries after a group's checkpoint. It leaves room for the journal. */
   *saveLog(row: AnchoredRow, blocks: Iterable<StoredBlock>): Task<void> {
     const disk = this.#disk;
-    yield* this.saveRow(row);
+    yield* this.#saveJson(`${row.id}.json`, row);
+    this.rows.set(row.id, row);
     // Old parts of a base must not come back beside the new log.
     for (const kind of BASE_KINDS) this.#remove(this.#pathOf(row.id, kind));
     yield directorySynced(disk, this.path);
@@ -157,11 +153,6 @@ export class PinnedFiles {
     this.#awaitingBase.delete(group);
   }
 
-  *saveRow(row: AnchoredRow): Task<void> {
-    yield* this.#saveJson(`${row.id}.json`, row);
-    this.rows.set(row.id, row);
-  }
-
   *saveNote(lineage: GroupId, note: PinNote): Task<void> {
     yield* this.#saveJson(`${lineage}.note`, note);
     this.notes.set(lineage, note);
@@ -178,8 +169,7 @@ export class PinnedFiles {
     this.#remove(this.#pathOf(anchor, 'json'));
     yield directorySynced(this.#disk, this.path);
     for (const { id } of this.rows.values().filter((row) => row.anchor === anchor)) {
-      for (const kind of ['json', 'log', 'copy', ...BASE_KINDS])
-        this.#remove(this.#pathOf(id, kind));
+      for (const kind of ['json', 'log', ...BASE_KINDS]) this.#remove(this.#pathOf(id, kind));
       this.rows.delete(id);
       this.#awaitingBase.delete(id);
     }

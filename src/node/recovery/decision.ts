@@ -1,11 +1,10 @@
 /** Decides whether a survivor becomes the new cluster, and with which data. It does no I/O. */
 
 import type { ClusterId, NodeId } from '../../base/pure/ids.ts';
-import { type NewerInArchive, newerText } from '../../cluster/archive/newer.ts';
 import type { ArchiveUse } from '../../cluster/catalog/survived.ts';
+import type { Comparison, Preference } from '../../cluster/databases/recovery-plan.ts';
 import type { NodeLogs } from '../../cluster/local/node-logs.ts';
 import { namesText } from '../../cluster/redundancy/advice.ts';
-import { timeText } from '../../database/history/moment.ts';
 import type { Member } from '../../replication/raft/config.ts';
 import { isUpToDate } from '../../replication/raft/election.ts';
 import { hasQuorum } from '../../replication/raft/quorum.ts';
@@ -29,8 +28,9 @@ export interface Remains {
   readonly others: readonly OtherMember[];
   /** The cluster that is known to have replaced this one. */
   readonly successor: ClusterId | null;
-  /** What only the archive has. Empty if it was not read. */
-  readonly newer: readonly NewerInArchive[];
+  /** Null if the archive was not read, or is given up. */
+  readonly comparison: Comparison | null;
+  readonly preference: Preference;
   readonly isArchiveGrowing: boolean;
   /** Whether the archive could not be compared even with the node's own configuration. */
   readonly isArchiveUnreadable: boolean;
@@ -48,7 +48,7 @@ const RESTORE = 'restore a new cluster from the archive (quorlite help recovery.
 
 /** Returns what `quorlite recover` does. */
 export function decideRecovery(remains: Remains): RecoveryDecision {
-  const { own, others, newer, earlier, acceptsLoss } = remains;
+  const { own, others, comparison, earlier, acceptsLoss } = remains;
   if (remains.successor !== null && !acceptsLoss)
     return refuse(
       `its cluster was replaced by cluster ${remains.successor}. Use or recover that one. ` +
@@ -66,20 +66,27 @@ export function decideRecovery(remains: Remains): RecoveryDecision {
       `the running nodes can still give it writes of ${namesText(obtainable)}. Start this node. ` +
         'When it has caught up with those, stop it and repeat the command',
     );
-  const newest = newestOf(own, others);
-  if (newest !== own) {
-    const time = newest.lastWriteMs > 0 ? `, until ${timeText(newest.lastWriteMs)}` : '';
-    return refuse(`${newest.id} has newer data${time}. Run quorlite recover on ${newest.id}`);
-  }
+  const rival = rivalText(remains);
+  if (rival !== null) return refuse(rival);
   if (remains.isBareWitness)
     return refuse(`a witness has no data. Recover a node with data, or ${RESTORE}`);
   if (remains.isArchiveUnreadable && earlier === 'optional')
     return refuse('the archive may have newer data. Make it readable, or add --accept-loss');
-  if (newer.length === 0 || earlier === 'given up') return { kind: 'recover', archive: earlier };
-  if (earlier !== 'too late') return { kind: 'recover', archive: 'required' };
-  return refuse(
-    `the archive has ${newerText(newer)} that the node lacks, and the node has served clients ` +
-      `without them. To give them up, add --accept-loss. To get them back, ${RESTORE}`,
+  const undecided = comparison && twoPastsText(comparison);
+  if (undecided !== null) return refuse(undecided);
+  const isNeeded = comparison !== null && comparison.newer.length + comparison.choices.length > 0;
+  return { kind: 'recover', archive: isNeeded ? 'required' : earlier };
+}
+
+/** Asks the operator to choose between two pasts. Returns null if no choice is open. */
+export function twoPastsText({ choices, catalog }: Comparison): string | null {
+  const names = choices.flatMap(({ name, source }) => (source === 'undecided' ? name : []));
+  if (catalog === 'undecided') names.push('the names, settings and users');
+  if (names.length === 0) return null;
+  return (
+    `this node and the archive may have two different pasts of ${namesText(names)}. ` +
+    'The one that you do not choose is kept under another name. ' +
+    'Choose with --prefer node or --prefer archive'
   );
 }
 
@@ -151,18 +158,20 @@ function survivorsIn(others: readonly OtherMember[]): NodeLogs[] {
   return others.flatMap((other) => (other.kind === 'survivor' ? other.logs : []));
 }
 
-function newestOf(own: NodeLogs, others: readonly OtherMember[]): NodeLogs {
-  let newest = own;
-  for (const other of others)
-    if (other.kind === 'survivor' && isNewer(other.logs, newest)) newest = other.logs;
-  return newest;
-}
-
-/** No two nodes are newer than each other, so the operator is never sent back and forth. */
-function isNewer(one: NodeLogs, other: NodeLogs): boolean {
-  if (one.isWitness || other.isWitness) return !one.isWitness;
-  if (groupsAhead(one, other).length === 0) return false;
-  return groupsAhead(other, one).length === 0 || one.lastWriteMs > other.lastWriteMs;
+/** Says why another survivor may be the better one, or returns null. */
+function rivalText({ own, others, preference }: Remains): string | null {
+  const nameOf = (group: number): string => own.copies?.[group]?.name ?? `(number ${group})`;
+  const rivals = survivorsIn(others).filter(({ isWitness }) => !isWitness);
+  const ahead = rivals.filter((other) => own.isWitness || groupsAhead(other, own).length > 0);
+  const newer = ahead.find((other) => own.isWitness || groupsAhead(own, other).length === 0);
+  if (newer !== undefined) return `${newer.id} has newer data. Run quorlite recover on ${newer.id}`;
+  const [other] = ahead;
+  if (other === undefined || preference.all !== null) return null;
+  return (
+    `${other.id} has more of ${namesText(groupsAhead(other, own).map(nameOf))}, and this node has ` +
+    `more of ${namesText(groupsAhead(own, other).map(nameOf))}. On the node whose data you want, ` +
+    'run quorlite recover with --prefer node'
+  );
 }
 
 function refuse(text: string): RecoveryDecision {

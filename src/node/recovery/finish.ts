@@ -1,53 +1,68 @@
 /**
  * The part of a recovery that needs a running node. Before it serves a client or admits another
- * node, it takes what only the archive has, and brings each volume to one moment. Each step can be
- * repeated: a group above `Recovery.newestId` is the work of an earlier attempt.
+ * node, it executes the plan. Each step can be repeated: a group above `Recovery.newestId` is the
+ * work of an earlier attempt.
  */
 
+import { must } from '../../base/pure/assert.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { Access } from '../../cluster/archive/encrypted-store.ts';
 import { lastWritten } from '../../cluster/archive/manifest.ts';
-import { newerInArchive } from '../../cluster/archive/newer.ts';
 import { isPassing } from '../../cluster/archive/restore-cluster.ts';
 import { reportRestoreLoss } from '../../cluster/archive/restore-losses.ts';
 import { openArchive } from '../../cluster/archive/restore.ts';
-import { notedStart } from '../../cluster/catalog/archive-notes.ts';
+import { notedStart, readNotes } from '../../cluster/catalog/archive-notes.ts';
 import { endLostPeriods } from '../../cluster/catalog/lost-periods.ts';
 import { notedSurvived } from '../../cluster/catalog/survived.ts';
 import { skipLostTenures } from '../../cluster/catalog/tenures.ts';
 import { STEP_MS } from '../../cluster/control/parts.ts';
 import type { ClusterParts } from '../../cluster/databases/cluster-parts.ts';
-import { endRecovery, type Recovery } from '../../cluster/databases/recovery.ts';
+import type { Comparison } from '../../cluster/databases/recovery-plan.ts';
+import { endRecovery, type Recovery, saveRecovery } from '../../cluster/databases/recovery.ts';
 import { makePages } from '../../cluster/history/local-history.ts';
+import { statesInHistory } from '../../database/history/log-blocks.ts';
 import { timeText } from '../../database/history/moment.ts';
-import { takeBackLostCopies } from './lost-copies.ts';
-import { reportLoss } from './replace.ts';
+import { takeCatalog } from './archived-catalog.ts';
+import { compareWithArchive } from './compare.ts';
 import {
-  type ComparedArchive,
-  survivingState,
-  takeCatalog,
+  keepOtherDatabase,
+  noteMissedPeriods,
+  takeBackLostCopy,
   takeDatabases,
-} from './take-archive.ts';
-import { markVolumesUsed, settleVolumes } from './volumes.ts';
+  takeDrop,
+} from './databases.ts';
+import { twoPastsText } from './decision.ts';
+import { survivingState } from './own-pages.ts';
+import { type ComparedArchive, type RecoveryParts, reportLoss } from './replace.ts';
+import { keepOtherVolume, markVolumesUsed, takeArchivedVolume, takeOwnVolume } from './volumes.ts';
+
+export { planAtStart } from './plan.ts';
 
 const BACKOFF = { pauseMs: 200, pauseMsMax: 2000 };
 
 /** Call it after `noteRecovery`. `access` is the node's archive. @throws {QuorliteError} */
 export async function finishRecovery(
-  parts: ClusterParts,
+  given: ClusterParts,
   recovery: Recovery,
   access: Access | null,
 ): Promise<void> {
-  const { scope, logger } = parts;
+  const { scope, logger } = given;
+  const plan = must(recovery.plan, () => 'The recovery has no plan');
+  const parts = {
+    ...given,
+    recovery,
+    plan,
+    own: new Map(plan.own.map((one) => [one.lineage, one])),
+  };
   const waits = (error: unknown): boolean => {
     if (!isPassing(error)) return false;
     logger.info?.('The end of the recovery has to wait', { reason: messageOf(error) });
     return true;
   };
   try {
-    const archive = await compare(parts, recovery, access);
-    await scope.retry(BACKOFF, waits, () => attempt(parts, recovery, archive));
-    await scope.retry(BACKOFF, waits, () => markVolumesUsed({ ...parts, recovery }));
+    const archive = await openCompared(parts, access);
+    await scope.retry(BACKOFF, waits, () => attempt(parts, archive));
+    await scope.retry(BACKOFF, waits, () => markVolumesUsed(parts));
   } catch (cause) {
     if (!(cause instanceof QuorliteError)) throw cause;
     const text =
@@ -58,57 +73,113 @@ export async function finishRecovery(
   endRecovery(parts);
 }
 
-async function compare(
-  parts: ClusterParts,
-  recovery: Recovery,
+/** Returns null if the plan does without the archive, or may do so and cannot read it. */
+async function openCompared(
+  parts: RecoveryParts,
   access: Access | null,
 ): Promise<ComparedArchive | null> {
-  const { survived } = recovery;
+  const { survived } = parts.recovery;
   if (survived?.archive !== 'required' && survived?.archive !== 'optional') return null;
   if (access === null && survived.isPresumed === true) return null;
+  let archive: ComparedArchive;
   try {
     if (access === null) throw new QuorliteError('configuration', 'the node lacks --archive');
     const reader = await openArchive(access);
-    const { manifest } = reader;
-    if (manifest.cluster !== survived.cluster)
+    if (reader.manifest.cluster !== survived.cluster)
       throw new QuorliteError(
         'wrong-cluster',
         `${access.store.place} is another cluster's archive`,
       );
-    const newer = newerInArchive(manifest, survived);
-    return {
+    const source = {
       reader,
       survived,
-      newer,
-      makePages: (bytes) => makePages(parts, bytes),
-      survivingState: (key) => survivingState({ ...parts, recovery }, key),
+      makePages: (bytes: number) => makePages(parts, bytes),
+      survivingState: (key: string) => survivingState(parts, key),
     };
+    archive = { ...source, comparison: await comparisonWith(parts, source) };
   } catch (error) {
     if (survived.archive === 'required' || !(error instanceof QuorliteError)) throw error;
     const text = 'The recovery goes on without the archive, which may have newer data';
-    await reportLoss({ ...parts, recovery }, `${text}: ${error.message}`);
+    await reportLoss(parts, `${text}: ${error.message}`);
     return null;
   }
+  const undecided = twoPastsText(archive.comparison);
+  if (undecided !== null)
+    throw new QuorliteError('configuration', `${undecided}, in a repeated quorlite recover`);
+  if (archive.comparison !== parts.plan.comparison) keepComparison(parts, archive);
+  return archive;
 }
 
-async function attempt(
-  parts: ClusterParts,
-  recovery: Recovery,
-  archive: ComparedArchive | null,
-): Promise<void> {
-  const { agent, table, clock } = parts;
+/** Compares only if the command has not seen the archive as it is now. */
+async function comparisonWith(
+  { plan, agent, table, node }: RecoveryParts,
+  archive: Omit<ComparedArchive, 'comparison'>,
+): Promise<Comparison> {
+  if (plan.comparison?.through === lastWritten(archive.reader.manifest)) return plan.comparison;
+  const found = { catalog: agent.catalog, notes: await readNotes(table) };
+  const hasState = statesInHistory(node.history);
+  return await compareWithArchive({
+    ...plan,
+    archive,
+    survived: archive.survived,
+    found,
+    hasState,
+  });
+}
+
+/** A later attempt would compare what this one has changed. */
+function keepComparison(
+  { node, recovery, plan }: RecoveryParts,
+  { comparison, survived }: ComparedArchive,
+): void {
+  const { disk, storage } = node.opened;
+  const isNeeded = comparison.newer.length + comparison.choices.length > 0;
+  saveRecovery(disk, storage.directory.path, {
+    ...recovery,
+    isNoted: true,
+    plan: { ...plan, comparison },
+    survived: isNeeded ? { ...survived, archive: 'required' } : survived,
+  });
+}
+
+async function attempt(parts: RecoveryParts, archive: ComparedArchive | null): Promise<void> {
+  const { agent, plan } = parts;
   await agent.catchUp(STEP_MS);
   // An operation on a database that the node cannot use never ends by itself.
   await agent.until(
     ({ operations }) => operations.every((one) => one.phase !== 'decided'),
     STEP_MS,
   );
-  if (archive !== null) await takeDatabases({ ...parts, recovery }, archive);
-  await takeBackLostCopies({ ...parts, recovery });
-  await settleVolumes({ ...parts, recovery }, archive);
-  if (archive === null) return;
-  await takeCatalog(parts, archive);
+  if (archive !== null) await takeFromArchive(parts, archive);
+  for (const subject of plan.own)
+    if (subject.kind === 'volume') await takeOwnVolume(parts, subject, archive);
+    else await takeBackLostCopy(parts, subject);
+  if (archive !== null) await endComparison(parts, archive);
+}
+
+async function takeFromArchive(parts: RecoveryParts, archive: ComparedArchive): Promise<void> {
+  const { choices, losses } = archive.comparison;
+  for (const { text, isDamage } of losses)
+    await (isDamage ? reportRestoreLoss : reportLoss)(parts, text);
+  for (const { otherPast, ...choice } of choices) {
+    const keep = choice.kind === 'volume' ? keepOtherVolume : keepOtherDatabase;
+    if (otherPast !== null) await keep(parts, archive, { ...choice, otherPast });
+  }
+  await noteMissedPeriods(parts, archive);
+  const taken = choices.filter(({ source }) => source === 'archive');
+  for (const choice of taken) if (choice.change === 'drop') await takeDrop(parts, choice);
+  await takeDatabases(parts, archive);
+  for (const choice of taken)
+    if (choice.kind === 'volume' && choice.change === 'writes')
+      await takeArchivedVolume(parts, archive, choice);
+}
+
+/** Notes that the cluster has all that it wants of the archive, and so may take it over. */
+async function endComparison(parts: RecoveryParts, archive: ComparedArchive): Promise<void> {
+  const { agent, table, clock, recovery } = parts;
   const { damage, manifest } = archive.reader;
+  if (archive.comparison.catalog === 'archive')
+    await takeCatalog(parts, manifest, archive.survived);
   if (damage !== null) {
     const loss = `Changes in the archive after ${timeText(manifest.timeMs)} are left out`;
     await reportRestoreLoss(parts, `${loss}, because ${damage}`);

@@ -1,12 +1,21 @@
 /** Changes the databases of a recovered node. What they had before stays in their history. */
 
 import { must } from '../../base/pure/assert.ts';
+import type { GroupId } from '../../base/pure/ids.ts';
 import { problemsOf } from '../../base/pure/problems/list.ts';
 import { settingsForNodes } from '../../cluster/archive/restore-cluster.ts';
+import type { ArchiveSource } from '../../cluster/archive/restore.ts';
 import { MAIN } from '../../cluster/catalog/names.ts';
 import type { DatabaseRecord } from '../../cluster/catalog/records.ts';
+import type { Survived } from '../../cluster/catalog/survived.ts';
 import { STEP_MS } from '../../cluster/control/parts.ts';
 import type { ClusterParts } from '../../cluster/databases/cluster-parts.ts';
+import type {
+  ArchiveChoice,
+  Comparison,
+  OwnSubject,
+  RecoveryPlan,
+} from '../../cluster/databases/recovery-plan.ts';
 import type { Recovery } from '../../cluster/databases/recovery.ts';
 import { publish } from '../../cluster/history/publish.ts';
 import { warningsOf } from '../../cluster/history/undos.ts';
@@ -16,7 +25,18 @@ import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts
 import type { RebuiltPages } from '../../volume/past/moment.ts';
 
 /** The parts of a node that ends its recovery. */
-export type RecoveryParts = ClusterParts & { readonly recovery: Recovery };
+export interface RecoveryParts extends ClusterParts {
+  readonly recovery: Recovery;
+  readonly plan: RecoveryPlan;
+  /** The plan's own subjects, by their lineages. */
+  readonly own: ReadonlyMap<GroupId, OwnSubject>;
+}
+
+/** The archive of a recovered node. */
+export interface ComparedArchive extends ArchiveSource {
+  readonly survived: Survived;
+  readonly comparison: Comparison;
+}
 
 /** New content for a name. `settings` are used if it gets a new database. */
 interface Replacement extends RebuiltPages {
@@ -33,6 +53,13 @@ export function isMadeAnew({ recovery }: RecoveryParts, record?: DatabaseRecord)
 export async function reportLoss({ logger, losses }: RecoveryParts, loss: string): Promise<void> {
   problemsOf(logger).raise({ kind: 'recovery-loss', subject: loss, message: loss });
   await losses.send(STEP_MS);
+}
+
+/** Tells the operator where the past is that was not chosen. */
+export function reportOtherPast(parts: RecoveryParts, choice: ArchiveChoice): Promise<void> {
+  const { kind, name, source, otherPast } = choice;
+  const text = `The ${kind} ${name} has had two pasts, and follows that of the ${source}`;
+  return reportLoss(parts, `${text}. The other one is the ${kind} ${otherPast}`);
 }
 
 /** Loads or creates a database. Returns its new group, and the index at which that begins. */

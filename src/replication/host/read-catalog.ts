@@ -1,7 +1,5 @@
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
-
+import { copyFile } from '../../base/disk/copy-file.ts';
+import type { Disk } from '../../base/disk/disk.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { SnapshotStore } from '../journal/snapshots.ts';
@@ -14,40 +12,46 @@ const DAMAGED_PAGE = 'a page of the database file is damaged';
 
 /** The opened data directory of a stopped node. */
 export interface StoredNode {
+  readonly disk: Disk;
   readonly storage: NodeStorage;
   readonly snapshots: SnapshotStore;
 }
 
+/** An empty directory for a copy of the catalog, and what opens that copy. */
+export interface CatalogCopy<M> {
+  readonly disk: Disk;
+  readonly directory: string;
+  readonly open: () => Promise<M>;
+}
+
 /**
  * Reads a stopped node's catalog (its list of databases). All entries in the catalog's Raft log are
- * applied first. Some entries may not be committed, so this is done on a temporary copy.
+ * applied first. Some entries may not be committed, so this is done on a copy.
  *
  * @throws {QuorliteError} `corrupt` if this node's catalog is damaged or incomplete
  */
 export async function readCatalog<M extends Machine, T>(
   stored: StoredNode,
-  openMachine: (directory: string) => Promise<M>,
+  { disk, directory, open }: CatalogCopy<M>,
   read: (catalog: M) => Promise<T>,
 ): Promise<T> {
-  const copy = mkdtempSync(path.join(tmpdir(), 'quorlite-catalog-'));
+  const copy = (path: string, name: string): string => {
+    copyFile({ disk: stored.disk, path }, { disk, path: `${directory}/${name}` });
+    return `${directory}/${name}`;
+  };
+  const own = stored.storage.directory.databasePath(CLUSTER_GROUP);
+  for (const name of stored.disk.list(own))
+    if (name.startsWith('main.')) copy(`${own}/${name}`, name);
+  const machine = await open();
   try {
-    const { directory } = stored.storage;
-    cpSync(directory.databasePath(CLUSTER_GROUP), copy, { recursive: true });
-    const machine = await openMachine(copy);
-    try {
-      const problem = await applyLog(machine, stored, CLUSTER_GROUP, (snapshot) => {
-        // The temporary catalog would take over the node's own file, and change it.
-        const file = path.join(copy, 'snapshot');
-        cpSync(snapshot, file);
-        return file;
-      });
-      if (problem !== null) throw incomplete(problem);
-      return await read(machine);
-    } finally {
-      await machine.close();
-    }
+    // The copy would take over the node's own snapshot, and change it.
+    const problem = await applyLog(machine, stored, CLUSTER_GROUP, (path) =>
+      copy(path, 'snapshot'),
+    );
+    if (problem !== null) throw incomplete(problem);
+    return await read(machine);
   } finally {
-    rmSync(copy, { recursive: true, force: true });
+    await machine.close();
   }
 }
 

@@ -1,5 +1,8 @@
+import { removeFlatFolder } from '../../base/disk/copy-file.ts';
+import type { Disk } from '../../base/disk/disk.ts';
 import { DirectoryLock } from '../../base/disk/lock.ts';
 import { NodeDisk } from '../../base/disk/node-disk.ts';
+import { OverlayDisk } from '../../base/disk/overlay-disk.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { ClusterId, GroupId, Incarnation, NodeId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
@@ -13,7 +16,7 @@ import type { Machine } from '../replica/machine.ts';
 import { configIn, membersIn } from './groups/hosted-group.ts';
 import { CLUSTER_GROUP } from './node-ports.ts';
 import type { MachinePlace } from './open-node.ts';
-import { openStorage } from './open-storage.ts';
+import { openStorage, type StorageOptions } from './open-storage.ts';
 import { readCatalog, type StoredNode, tryLog } from './read-catalog.ts';
 import {
   examineListed,
@@ -22,6 +25,9 @@ import {
   makeClusterAlone,
   type RecoveryPurpose,
 } from './recover.ts';
+import type { SystemPorts } from './system-ports.ts';
+
+type SurvivorPorts = Pick<SystemPorts, 'disk' | 'clock' | 'random'>;
 
 /** Options for opening the databases of a stopped node. */
 export interface SurvivorOptions<M extends Machine> {
@@ -29,6 +35,9 @@ export interface SurvivorOptions<M extends Machine> {
   readonly directory: string;
   readonly version: string;
   readonly logger: Logger;
+  /** With these, the directory is not locked. Default: those of the system. */
+  readonly ports?: SurvivorPorts | undefined;
+  readonly journal?: StorageOptions['journal'] | undefined;
   readonly openMachine: (place: MachinePlace) => Promise<M>;
   /** Reads the catalog, which lists all databases. */
   readonly readNames: (catalog: M) => Promise<ReadonlyMap<GroupId, Listed>>;
@@ -68,15 +77,23 @@ export interface Survivor {
   readonly isClone: boolean;
   /** The cluster that has replaced the one of this node, if a start has found that. */
   readonly successor: ClusterId | null;
+  /** The directory as a start would find it. It shows no change, and ends with `makeCluster`. */
+  readonly examined: StoredNode;
   /** Turns this node into a single-node cluster. If the call is interrupted, call it again. */
   makeCluster(purpose?: RecoveryPurpose): Promise<ClusterId>;
   close(): Promise<void>;
 }
 
-const TIME = { clock: new SystemClock(), random: new SystemRandom() };
+/** Nothing is appended to a journal that is only examined. */
+const EXAMINED_JOURNAL = { segmentBytes: 65_536 };
+
+/** Returns the folder of the temporary files of a recovery. */
+export function scratchPathIn(directory: string): string {
+  return `${directory}/recovering`;
+}
 
 /**
- * Opens and inspects the data directory of a stopped node.
+ * Opens and inspects the data directory of a stopped node. Only `makeCluster` changes its files.
  * @throws {QuorliteError} `configuration` if the directory holds no cluster data
  * @throws {QuorliteError} `locked`, `corrupt`, `wrong-version`, `disk` or `disk-full` if the
  * directory cannot be opened
@@ -86,7 +103,7 @@ export function openSurvivor<M extends Machine>(options: SurvivorOptions<M>): Pr
 }
 
 /** Examines the catalog, the databases in `names`, and any other one that has files. */
-export async function examineDatabases<M extends Machine>(
+async function examineDatabases<M extends Machine>(
   stored: StoredNode,
   names: ReadonlyMap<GroupId, Listed>,
   {
@@ -122,20 +139,34 @@ export async function examineDatabases<M extends Machine>(
 }
 
 async function open<M extends Machine>(options: SurvivorOptions<M>, undo: Undo): Promise<Survivor> {
-  const disk = new NodeDisk();
-  const failed = Promise.withResolvers<never>();
-  // Avoid an unhandled rejection: only `makeCluster` awaits this promise.
-  markHandled(failed.promise);
-  const stored = openStored(options, { disk, undo, onFatal: failed.reject });
-  const { storage } = stored;
-  const { directory } = storage;
-  const log = storage.restored(CLUSTER_GROUP);
+  const { directory: path, ports = systemPorts() } = options;
+  const { disk, clock, random } = ports;
+  // Check first, because `openStorage` would create a new data directory.
+  if (!disk.exists(`${path}/quorlite.json`)) throw nothingIn(path);
+  if (options.ports === undefined) {
+    const lock = DirectoryLock.acquire(`${path}/lock`);
+    undo.defer(() => lock.close());
+  }
+  const scratch = scratchPathIn(path);
+  removeFlatFolder(disk, scratch);
+  disk.makeDirectory(scratch);
+  undo.defer(() => removeFlatFolder(disk, scratch));
+  const examining = new Undo();
+  undo.use(examining);
+  const overlay = new OverlayDisk(disk, clock, `${scratch}/overlay`);
+  examining.use(overlay);
+  const view = { ...ports, disk: overlay, journal: EXAMINED_JOURNAL };
+  const { stored: examined } = openStored({ ...options, ...view }, examining);
+  const { directory } = examined.storage;
+  const log = examined.storage.restored(CLUSTER_GROUP);
   const members = membersIn(log).map(({ id }) => id);
-  if (log === null || members.length === 0) throw nothingIn(options.directory);
-  const openMachine = (path: string): Promise<M> =>
-    options.openMachine({ directory: path, isSettled: false, disk, clock: TIME.clock });
-  const names = await readCatalog(stored, openMachine, options.readNames);
-  const databases = await examineDatabases(stored, names, { ...options, openMachine });
+  if (log === null || members.length === 0) throw nothingIn(path);
+  const openOn = (on: Disk, at: string): Promise<M> =>
+    options.openMachine({ directory: at, isSettled: false, disk: on, clock });
+  const copy = { disk, directory: scratch, open: () => openOn(disk, scratch) };
+  const names = await readCatalog(examined, copy, options.readNames);
+  const openMachine = (at: string): Promise<M> => openOn(overlay, at);
+  const databases = await examineDatabases(examined, names, { ...options, openMachine });
   return {
     id: directory.node,
     cluster: directory.cluster,
@@ -146,59 +177,51 @@ async function open<M extends Machine>(options: SurvivorOptions<M>, undo: Undo):
     databases,
     isClone: directory.notes.clone !== null,
     successor: directory.notes.successor?.cluster ?? null,
+    examined,
     makeCluster: async (purpose = 'replace') => {
-      const origins = purpose === 'separate' ? directory.addOrigin() : [];
-      const request = { random: TIME.random, purpose, nowMs: TIME.clock.calendar() };
-      return await Promise.race([
-        makeClusterAlone(storage, request, () => options.prepare(stored, databases, origins)),
-        failed.promise,
-      ]);
+      await examining.run();
+      const { stored, failed } = openStored(
+        { ...options, ...ports, journal: options.journal },
+        undo,
+      );
+      const { storage } = stored;
+      const origins = purpose === 'separate' ? storage.directory.addOrigin() : [];
+      const request = { random, purpose, nowMs: clock.calendar() };
+      const prepare = (): Promise<readonly KeptGroup[]> =>
+        options.prepare(stored, databases, origins);
+      return await Promise.race([makeClusterAlone(storage, request, prepare), failed]);
     },
     close: () => undo.run(),
   };
 }
 
-/** Locks the data directory and recovers its journal, as a starting node does. */
+function systemPorts(): SurvivorPorts {
+  return { disk: new NodeDisk(), clock: new SystemClock(), random: new SystemRandom() };
+}
+
+/** Recovers the journal, as a starting node does. `failed` rejects at an error of the disk. */
 function openStored(
-  {
-    directory: path,
-    version,
-    logger,
-  }: Pick<SurvivorOptions<Machine>, 'directory' | 'version' | 'logger'>,
-  parts: {
-    readonly disk: NodeDisk;
-    readonly undo: Undo;
-    readonly onFatal: (error: QuorliteError) => void;
-  },
-): StoredNode {
-  const { disk, undo, onFatal } = parts;
-  // Check first, because `openStorage` would create a new data directory.
-  if (!disk.exists(`${path}/quorlite.json`)) throw nothingIn(path);
-  const lock = DirectoryLock.acquire(`${path}/lock`);
-  undo.defer(() => {
-    lock.close();
-  });
+  options: SurvivorPorts &
+    Pick<SurvivorOptions<Machine>, 'directory' | 'version' | 'logger' | 'journal'>,
+  undo: Undo,
+): { readonly stored: StoredNode; readonly failed: Promise<never> } {
+  const { disk, clock, directory: path, journal = {} } = options;
+  const { promise: failed, reject: onFatal } = Promise.withResolvers<never>();
+  // Only `makeCluster` awaits this promise.
+  markHandled(failed);
+  const identity = { id: null, defaultId: '' };
   const storage = openStorage({
-    ...TIME,
-    disk,
-    logger,
-    journal: {},
+    ...options,
+    ...identity,
     path,
-    id: null,
-    defaultId: '',
-    version,
+    journal,
     onFatal,
     onSpace: () => {},
   });
-  undo.defer(() => {
-    storage.journal.close();
-  });
-  const directory = storage.directory.snapshotsPath;
-  const snapshots = SnapshotStore.open({ disk, clock: TIME.clock, directory });
-  undo.defer(() => {
-    snapshots.close();
-  });
-  return { storage, snapshots };
+  undo.defer(() => storage.journal.close());
+  const snapshots = SnapshotStore.open({ disk, clock, directory: storage.directory.snapshotsPath });
+  undo.defer(() => snapshots.close());
+  return { stored: { disk, storage, snapshots }, failed };
 }
 
 function nothingIn(directory: string): QuorliteError {

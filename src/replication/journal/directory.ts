@@ -339,6 +339,8 @@ function clear(disk: Disk, path: string): void {
     'snapshots',
     'history',
     'pinned',
+    'recovered',
+    'recovering',
     'handoff',
     'missed',
     ...namesIn('blobs').flatMap(namesIn),

@@ -45,6 +45,8 @@ export interface PastFiles<G extends PastGroup> {
 export interface FileState<G> {
   readonly group: G;
   readonly index: Index;
+  /** Set if `index` is that of a commit after the file's stored position. */
+  readonly isCommit?: true;
 }
 
 /** A volume at one moment. Disposing it deletes the metadata's pages. */
@@ -140,6 +142,7 @@ export async function findFiles<G extends PastGroup>(
   const stateOf = (file: PastFile<G>): FileState<G> => ({
     group: must(file.group, () => `${file.name} has no group`),
     index: must(indexes.get(file) ?? file.index, () => `${file.name} has no state`),
+    ...(indexes.has(file) && { isCommit: true }),
   });
   return {
     clockMs: cut.included.reduce((ms, one) => Math.max(ms, one.clockMs), metadata.point.clockMs),

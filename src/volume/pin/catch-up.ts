@@ -4,7 +4,6 @@
  * proves its state in another way. It has all that the leaders have, twice, with no change between.
  */
 
-import { ALL_LEFT_OUT, leftOutIn } from '../../cluster/catalog/left-out.ts';
 import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import type { DatabaseRecord } from '../../cluster/catalog/records.ts';
 import { volumeOfOperation } from '../../cluster/catalog/volume-rules.ts';
@@ -14,6 +13,7 @@ import { moved } from '../../database/state/failure.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import type { DatabaseToken } from '../core/protocol.ts';
 import { recordsOf } from '../tables/databases.ts';
+import { isLeftOut } from '../tables/left-out.ts';
 
 /**
  * Returns a state that the volume has had during the call, with a position for each of `tokens`.
@@ -37,13 +37,13 @@ async function endsOf(
   volume: string,
   tokens: readonly DatabaseToken[],
 ): Promise<PinnedState | null> {
-  const { agent, table } = parts;
+  const { agent } = parts;
   await agent.catchUp(STEP_MS);
   const { catalog } = agent;
   const metadata = agent.named.get(metadataDatabaseOf(volume))?.record;
   const isChanging = catalog.operations.some((one) => volumeOfOperation(catalog, one) === volume);
   if (metadata === undefined || isChanging || catalog.planned.size > 0) return null;
-  if (leftOutIn(await table.select(ALL_LEFT_OUT)).has(metadata.id)) return null;
+  if (await isLeftOut(parts, volume)) return null;
   const records = recordsOf(catalog, volume);
   const positions: Record<DatabaseToken, Index | null> = {};
   for (const token of tokens) {

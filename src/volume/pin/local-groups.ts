@@ -82,6 +82,11 @@ export class LocalGroups {
     return { from: saved.lastCommit, to: Math.max(saved.index, certain) };
   }
 
+  /** Returns the last commit in a group's checkpoint, if that is known. */
+  lastSavedCommitOf(group: GroupId): Index | undefined {
+    return this.#savedOf(group)?.lastCommit;
+  }
+
   /** Whether the group is in memory, and has applied what an earlier process may have. */
   hasReplayed(group: GroupId): boolean {
     const replica = this.#node.host.groups.replica(group);

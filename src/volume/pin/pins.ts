@@ -18,6 +18,7 @@ import type { PinGate } from '../../cluster/local/pin-gate.ts';
 import { PinnedFiles, type PinnedRow } from '../../database/pinned/files.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import type { Change } from '../../sqlite/pages/live-state.ts';
+import type { StateMark } from '../../sqlite/pages/state-record.ts';
 import { lastCommitIn, LocalGroups } from './local-groups.ts';
 import type { PinStorage } from './set-aside.ts';
 import { PinUpkeep } from './upkeep.ts';
@@ -32,6 +33,9 @@ const AGAIN_MS = 250;
 
 /** A log may grow to so many times its usual size, before its checkpoint is worth a copy. */
 const LOG_FACTOR = 4;
+
+/** On a nearly full disk, a log may grow only to this size. */
+const SHORT_LOG_BYTES = 4_194_304;
 
 /** The four gates of a node with data. */
 export class Pins implements PinGate {
@@ -53,7 +57,7 @@ export class Pins implements PinGate {
     const record = this.#recordOf(group);
     if (record === undefined) return;
     if (changed === null) yield* this.#keepBase(record);
-    else if (changed.length > 0) yield* this.#admitCheckpoint(record, () => lastCommitIn(mark));
+    else yield* this.#admitCheckpoint(record, mark);
     if (volumeOf(record) !== null) this.#parts.groups.noteChange(group, mark);
     if (changed === null) this.#upkeep.onReplaced(record);
     this.#upkeep.onProgress(group);
@@ -100,6 +104,8 @@ export class Pins implements PinGate {
   }
 
   async beforeCollection(group: GroupId, index: Index): Promise<void> {
+    // The plan of a recovery may go back to any state.
+    if (this.#upkeep.isRecovering) throw notYet();
     const record = this.#recordOf(group);
     const pin = record && this.#upkeep.pinOf(record);
     if (!pin) return;
@@ -109,10 +115,13 @@ export class Pins implements PinGate {
   }
 
   /** The decision and the end of this task are in one turn, so no proof comes between them. */
-  *#admitCheckpoint(record: DatabaseRecord, lastCommit: () => Index): Task<void> {
+  *#admitCheckpoint(record: DatabaseRecord, mark: StateMark): Task<void> {
     const pin = this.#upkeep.pinOf(record);
     if (pin === null) return;
-    const demand = pin.demand(record.id, lastCommit());
+    const lastCommit = lastCommitIn(mark);
+    // Headers and the entries of elections change no state.
+    if (lastCommit === this.#parts.groups.lastSavedCommitOf(record.id)) return;
+    const demand = pin.demand(record.id, lastCommit);
     if (this.#parts.scope.isStopped) pin.advanceNow();
     else if (!pin.allows(demand)) yield settled(this.#waitFor(pin, demand));
     while (!pin.allows(demand) && !pin.setAside.has(record.id)) yield* this.#copyAside(pin, record);
@@ -141,7 +150,8 @@ export class Pins implements PinGate {
     const logBytes = node.host.groups.replica(id)?.logBytes ?? 0;
     const stateBytes = node.machines.get(id)?.bytes ?? 0;
     const isLong = logBytes >= Math.max(LOG_FACTOR * node.options.compactBytes, stateBytes / 2);
-    const isDue = isLong || node.opened.space.freeBytes < FREE_BYTES.history;
+    const { freeBytes, low } = node.opened.space;
+    const isDue = isLong || low || (freeBytes < FREE_BYTES.history && logBytes >= SHORT_LOG_BYTES);
     if (!isDue || pin.frozen.has(id) || this.#retiring.has(id) || scope.isStopped) throw notYet();
     pin.frozen.add(id);
     try {

@@ -8,6 +8,7 @@ import type { GroupId, NodeId } from '../../base/pure/ids.ts';
 import type { Parts } from '../../cluster/control/parts.ts';
 import { Peers } from '../../cluster/control/peers.ts';
 import { hasQuorum } from '../../replication/raft/quorum.ts';
+import type { Replica } from '../../replication/replica/replica.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 
 /** A shorter lack of room may end by itself, as the node catches up or deletes history. */
@@ -15,6 +16,9 @@ const PATIENCE_MS = 5000;
 
 /** A lack has ended if no attempt has failed for so long. A leader repeats a snapshot sooner. */
 const FORGET_MS = 15_000;
+
+/** A node that still leads after so long gives way. */
+const HAND_OVER_MS = 10_000;
 
 const ASK_MS = 1000;
 
@@ -56,7 +60,7 @@ export class RoomWatch {
   async isNeeded(group: GroupId): Promise<boolean> {
     const { node } = this.#parts;
     const replica = node.host.groups.replica(group);
-    if (replica?.isLeader === true) return true;
+    if (replica?.isLeader === true) return !this.#handOver(replica);
     const { config } = replica?.core.protocol === 'raft' ? replica.core : node.host;
     const connected = new Set(node.opened.transport.connected().map(({ id }) => id));
     if (!hasQuorum(config, (id) => id === node.id || connected.has(id))) return false;
@@ -67,6 +71,15 @@ export class RoomWatch {
       }),
     );
     return !hasQuorum(config, (id) => connected.has(id));
+  }
+
+  /** A leader cannot stay behind. Returns whether another node may yet take over. */
+  #handOver(replica: Replica): boolean {
+    const now = this.#parts.clock.now();
+    const since = this.#lacks.get(replica.group)?.since ?? now;
+    if (now - since >= HAND_OVER_MS) return false;
+    replica.transferLeadership(null);
+    return true;
   }
 
   /** A node of an earlier release does not answer, and never stays behind on purpose. */

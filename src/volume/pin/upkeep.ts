@@ -45,6 +45,12 @@ export class PinUpkeep {
     scope.spawn(this.#run());
   }
 
+  /** Whether the node has yet to end its recovery. */
+  get isRecovering(): boolean {
+    const { disk, storage } = this.#parts.node.opened;
+    return disk.exists(recoveryPathIn(storage.directory.path));
+  }
+
   /** Returns null if the group belongs to no volume, or this node has all that there is. */
   pinOf(record: DatabaseRecord): VolumePin | null {
     const volume = volumeOf(record);
@@ -111,16 +117,18 @@ export class PinUpkeep {
 
   /** Deletes what is kept for the volume or database of a group. That is a problem until it ends. */
   async giveUp(record: DatabaseRecord): Promise<void> {
-    const { files, scope } = this.#parts;
+    const { files, scope, logger } = this.#parts;
     const pin = this.pinOf(record);
     const setAside = this.setAsideOf(record);
     const lineage = pin?.metadata?.lineage ?? record.lineage;
     pin?.giveUp();
     this.watch(record);
+    problemsOf(logger).refresh();
     // The note may fit only after the release.
     const note = (): Promise<void> =>
       setAside.run(() => files.saveNote(lineage, { kind: 'given up' }));
     const isNoted = await scope.succeeds(note(), isOperational);
+    problemsOf(logger).refresh();
     await setAside.release().catch(scope.tolerate(isOperational));
     if (!isNoted) await note().catch(scope.tolerate(isOperational));
   }
@@ -218,10 +226,8 @@ export class PinUpkeep {
 
   /** Deletes what no living volume or database needs. A recovery needs all until it has ended. */
   async #releaseEnded(): Promise<void> {
-    const { agent, node, files } = this.#parts;
-    const { disk, storage } = node.opened;
-    const hasFiles = files.rows.size + files.notes.size > 0;
-    if (hasFiles && disk.exists(recoveryPathIn(storage.directory.path))) return;
+    const { agent, files } = this.#parts;
+    if (files.rows.size + files.notes.size > 0 && this.isRecovering) return;
     for (const pin of this.#unsettled) {
       if ((!this.#isAlone && pin.metadata !== undefined) || pin.frozen.size > 0) continue;
       this.#volumes.delete(pin.volume);

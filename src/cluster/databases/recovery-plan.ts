@@ -1,0 +1,124 @@
+/**
+ * What a recovery makes of each volume and database. `quorlite recover` prints the plan before it
+ * changes anything, and saves it in `recovered.json` for the node's first start.
+ */
+
+import type { GroupId } from '../../base/pure/ids.ts';
+import type { Index } from '../../replication/raft/entry.ts';
+import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
+import type { NewerInArchive } from '../archive/newer.ts';
+
+/** A volume or a database. A volume has the lineage of its metadata database. */
+export interface Subject {
+  readonly kind: 'volume' | 'database';
+  readonly name: string;
+  readonly lineage: GroupId;
+}
+
+/** A state of a group. */
+export interface GroupState {
+  readonly group: GroupId;
+  readonly index: Index;
+}
+
+/** The last entry of some part of a log. */
+export interface LogPoint {
+  readonly index: Index;
+  readonly digest: string;
+}
+
+/** A state that the node has of one database. */
+export interface OwnState extends GroupState {
+  /** Set for a SQLite file of a volume. */
+  readonly token: string | null;
+  /** Whether the database has that state now. Otherwise the command saves a copy of the state. */
+  readonly isCurrent: boolean;
+  /** What a copy needs. The catalog may have forgotten the group. */
+  readonly name: string;
+  readonly settings: Partial<DatabaseSettings>;
+  readonly isFirst: boolean;
+}
+
+/** The newest consistent state that the node has of a subject. */
+export interface ConsistentState {
+  /** The database itself, or the metadata and then each SQLite file. */
+  readonly states: readonly [OwnState, ...OwnState[]];
+  /** The stamp of its last commit, or 0. */
+  readonly clockMs: number;
+  /** The checksum of the pages of a volume's metadata. */
+  readonly sum: number;
+  /** False for a volume whose folder is still being moved in, and so names no file yet. */
+  readonly isMovedIn: boolean;
+  /** Where the node's log of the first state ends, and how far that is known to be committed. */
+  readonly end: LogPoint;
+  readonly committed: LogPoint;
+}
+
+/** What the node has of a subject. */
+export interface OwnSubject extends Subject {
+  /** The group that has the name now. */
+  readonly group: GroupId;
+  /** A text says why there is none. Nothing is known to be lost of an `unfinished` volume. */
+  readonly state: ConsistentState | 'not received' | 'unusable' | 'unfinished';
+}
+
+/** One of two pasts. */
+export type Side = 'node' | 'archive';
+
+/** A subject of which the archive has something that the node's state lacks. */
+export interface ArchiveChoice extends Subject {
+  /** It differs from `lineage` if both sides have made a volume of the same name. */
+  readonly archivedLineage: GroupId;
+  readonly change: 'writes' | 'drop';
+  /** The archive's state, or the time of its drop. */
+  readonly clockMs: number;
+  readonly states: readonly GroupState[];
+  /** Why that state is not the last one, or null. */
+  readonly warning: string | null;
+  /** Whether the node has entries that the cluster has never committed. */
+  readonly hasUncommitted: boolean;
+  /** Set if neither side is known to follow the other. The past that is not taken gets this name. */
+  readonly otherPast: string | null;
+  readonly source: Side | 'undecided';
+}
+
+/** The result of a comparison with the archive as of its log object `through`. */
+export interface Comparison {
+  readonly through: number;
+  readonly newer: readonly NewerInArchive[];
+  /** Where names, settings and users come from. */
+  readonly catalog: Side | 'undecided';
+  readonly choices: readonly ArchiveChoice[];
+  /** What the archive has of later changes, but cannot give. */
+  readonly losses: readonly { readonly text: string; readonly isDamage: boolean }[];
+}
+
+/** The operator's choice between two pasts: for all subjects, or by their names. */
+export interface Preference {
+  readonly all: Side | null;
+  readonly byName: readonly (readonly [name: string, side: Side])[];
+}
+
+/** All that the first start executes. */
+export interface RecoveryPlan {
+  readonly own: readonly OwnSubject[];
+  /** Null if the archive was not read, or is given up. */
+  readonly comparison: Comparison | null;
+  /** For a comparison at the first start, if the archive has changed or was not read. */
+  readonly preference: Preference;
+  /** Whether a volume without a consistent state may be mounted as it is. */
+  readonly keepsUnproven: boolean;
+}
+
+/** No choice was made. */
+export const NO_PREFERENCE: Preference = { all: null, byName: [] };
+
+/** Returns the consistent state of a subject, or null. */
+export function stateIn(own: OwnSubject | undefined): ConsistentState | null {
+  return own === undefined || typeof own.state === 'string' ? null : own.state;
+}
+
+/** Whether the databases have all of that state now. */
+export function isPresent({ states }: ConsistentState): boolean {
+  return states.every(({ isCurrent }) => isCurrent);
+}

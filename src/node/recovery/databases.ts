@@ -1,0 +1,197 @@
+/** Executes the plan of a recovery for drops, for names, and for the databases outside volumes. */
+
+import { CleanupStack } from '../../base/pure/cleanup-stack.ts';
+import type { GroupId } from '../../base/pure/ids.ts';
+import { nullIf } from '../../base/system/failures.ts';
+import { chooseByName } from '../../cluster/archive/choose.ts';
+import { groupOf } from '../../cluster/archive/manifest.ts';
+import { missedBy } from '../../cluster/archive/newer.ts';
+import { damageOf } from '../../cluster/archive/reader.ts';
+import { reportRestoreLoss } from '../../cluster/archive/restore-losses.ts';
+import { salvage, type Salvaged } from '../../cluster/archive/salvage.ts';
+import { beginLostPeriods } from '../../cluster/catalog/lost-periods.ts';
+import { MAIN } from '../../cluster/catalog/names.ts';
+import type { DatabaseRecord } from '../../cluster/catalog/records.ts';
+import { STEP_MS } from '../../cluster/control/parts.ts';
+import {
+  type ArchiveChoice,
+  isPresent,
+  type OwnSubject,
+  stateIn,
+} from '../../cluster/databases/recovery-plan.ts';
+import { LATEST, momentText } from '../../database/history/moment.ts';
+import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
+import type { RebuiltPages } from '../../volume/past/moment.ts';
+import { recordsOf } from '../../volume/tables/databases.ts';
+import { isAfter } from './compare.ts';
+import { ownPagesOf } from './own-pages.ts';
+import {
+  type ComparedArchive,
+  drop,
+  giveName,
+  isMadeAnew,
+  type RecoveryParts,
+  replace,
+  reportLoss,
+  reportOtherPast,
+} from './replace.ts';
+
+/** Closes the node's history for the times in which the archive is right. */
+export async function noteMissedPeriods(
+  parts: RecoveryParts,
+  archive: ComparedArchive,
+): Promise<void> {
+  const { reader, survived, comparison } = archive;
+  const kept = new Set(
+    comparison.choices.flatMap((one) => (one.source === 'node' ? one.lineage : [])),
+  );
+  const missed = missedBy(survived, reader.manifest).filter(
+    ([id]) => !kept.has(survived.logs[id]?.lineage ?? id),
+  );
+  await parts.table.change(beginLostPeriods(missed), STEP_MS);
+}
+
+/** Drops a database or volume, as the archive says. */
+export async function takeDrop(
+  parts: RecoveryParts,
+  { kind, name, lineage }: ArchiveChoice,
+): Promise<void> {
+  const { agent, logger, table } = parts;
+  const record = byLineage(parts).get(lineage);
+  if (record === undefined) return;
+  if (kind === 'volume') {
+    const wholeMs = stateIn(parts.own.get(lineage))?.clockMs ?? 0;
+    await table.change(beginLostPeriods([[record.id, wholeMs]]), STEP_MS);
+    for (const file of recordsOf(agent.catalog, name).values()) await drop(parts, file);
+  }
+  await drop(parts, record);
+  logger.info?.('Dropped a database, as the archive says', { database: String(record.name) });
+}
+
+/** Keeps the past of a database that the operator has not chosen. */
+export async function keepOtherDatabase(
+  parts: RecoveryParts,
+  archive: ComparedArchive,
+  choice: ArchiveChoice & { readonly otherPast: string },
+): Promise<void> {
+  const { otherPast: name, source, change, lineage } = choice;
+  const [own] = stateIn(parts.own.get(lineage))?.states ?? [];
+  if (parts.agent.named.has(name) || own === undefined || (source === 'node' && change === 'drop'))
+    return;
+  const found =
+    source === 'archive'
+      ? await ownPagesOf(parts, own)
+      : await archivedPages(parts, archive, choice);
+  if (found === null) return;
+  using _pages = found.pages;
+  await reportOtherPast(parts, choice);
+  // No sink may get its rows a second time.
+  await replace(parts, { ...found, name, settings: {} });
+}
+
+/** Takes the names and the writes that the plan takes from the archive. */
+export async function takeDatabases(parts: RecoveryParts, archive: ComparedArchive): Promise<void> {
+  const { newer, choices, catalog } = archive.comparison;
+  const records = byLineage(parts);
+  const chosen = new Map(choices.map((choice) => [choice.lineage, choice]));
+  for (const { kind, lineage, volume, name: archivedName } of newer) {
+    if (volume !== null || kind === 'drop' || kind === 'users') continue;
+    const own = parts.own.get(lineage);
+    const name = catalog === 'archive' ? archivedName : (own?.name ?? archivedName);
+    const choice = chosen.get(lineage);
+    if (isMadeAnew(parts, parts.agent.named.get(name)?.record)) continue;
+    if (own === undefined && choice === undefined) continue;
+    await giveName(parts, name, records.get(lineage));
+    if (choice?.source === 'archive') await takeArchived(parts, archive, { choice, own, name });
+  }
+}
+
+/** Takes back a load, restore or fork whose copy only lost nodes had, unless the archive had it. */
+export async function takeBackLostCopy(parts: RecoveryParts, subject: OwnSubject): Promise<void> {
+  const record = parts.agent.catalog.databases.get(subject.group);
+  const state = stateIn(subject);
+  if (record === undefined || subject.state === 'unusable' || (state !== null && isPresent(state)))
+    return;
+  const name = String(record.name);
+  const rebuilt = state && (await ownPagesOf(parts, state.states[0]).catch(nullIf('corrupt')));
+  using _pages = rebuilt?.pages;
+  if (rebuilt === null && name === MAIN) return await reportLostCopy(parts, name, 'is empty');
+  await parts.table.change(beginLostPeriods([[record.id, 0]]), STEP_MS);
+  if (rebuilt === null) {
+    await reportLostCopy(parts, name, 'is dropped');
+    return await drop(parts, record);
+  }
+  await reportLostCopy(parts, name, `went back to ${momentText(rebuilt.point)}`);
+  await replace(parts, { ...rebuilt, name, settings: {} });
+}
+
+async function takeArchived(
+  parts: RecoveryParts,
+  archive: ComparedArchive,
+  {
+    choice,
+    own,
+    name,
+  }: {
+    readonly choice: ArchiveChoice;
+    readonly own: OwnSubject | undefined;
+    readonly name: string;
+  },
+): Promise<void> {
+  const found = await archivedPages(parts, archive, choice);
+  if (found === null) return;
+  using _pages = found.pages;
+  const { point, group } = found;
+  const state = stateIn(own);
+  if (own !== undefined && group < own.group && (state === null || !isPresent(state)))
+    await reportLostCopy(parts, name, `went back to ${momentText(point)}`);
+  if (choice.warning !== null) await reportLoss(parts, choice.warning);
+  await replace(parts, { ...found, name });
+  parts.logger.info?.('Took a database from the archive', {
+    database: name,
+    state: momentText(point),
+  });
+}
+
+/**
+ * Rebuilds the archive's state. After damage, it reports that, and returns the newest state that is
+ * left, or null if the node's is as good.
+ */
+async function archivedPages(
+  parts: RecoveryParts,
+  archive: ComparedArchive,
+  { name, lineage, otherPast }: ArchiveChoice,
+): Promise<
+  (RebuiltPages & { readonly group: GroupId; readonly settings: Partial<DatabaseSettings> }) | null
+> {
+  const goal = chooseByName(archive.reader, name, LATEST);
+  const origin = { group: groupOf(goal.archived.key), settings: goal.archived.settings };
+  // The node's own state can fill no gap of another past.
+  const source =
+    otherPast === null ? archive : { reader: archive.reader, makePages: archive.makePages };
+  const found: Salvaged | string = await salvage(source, goal).catch(damageOf);
+  if (typeof found !== 'string' && found.damage === null) return { ...found, ...origin };
+  using unused = new CleanupStack();
+  if (typeof found !== 'string') unused.use(found.pages);
+  const [own] = stateIn(parts.own.get(lineage))?.states ?? [];
+  const isWanted =
+    typeof found !== 'string' &&
+    (own === undefined ||
+      otherPast !== null ||
+      isAfter({ ...origin, index: found.point.index }, own));
+  const outcome = isWanted ? `is as of ${momentText(found.point)}` : 'stays as on this node';
+  const damage = typeof found === 'string' ? found : found.damage;
+  await reportRestoreLoss(parts, `The database ${name} ${outcome}, because ${damage}`);
+  if (!isWanted) return null;
+  unused.move();
+  return { ...found, ...origin };
+}
+
+function reportLostCopy(parts: RecoveryParts, name: string, outcome: string): Promise<void> {
+  const cause = 'the recovered node had no copy of its last load, restore or fork';
+  return reportLoss(parts, `The database ${name} ${outcome}, because ${cause}`);
+}
+
+function byLineage({ agent }: RecoveryParts): Map<GroupId, DatabaseRecord> {
+  return new Map(agent.named.values().map(({ record }) => [record.lineage, record]));
+}

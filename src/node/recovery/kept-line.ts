@@ -1,0 +1,168 @@
+/** The states that a stopped node can rebuild from one checkpoint, with the blocks around it. */
+
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { LogPoint } from '../../cluster/databases/recovery-plan.ts';
+import { entriesOf, type Point } from '../../database/history/block.ts';
+import type { StoredBlock } from '../../database/history/history-file.ts';
+import { digestIn } from '../../database/history/log-blocks.ts';
+import { LATEST } from '../../database/history/moment.ts';
+import type { PageFile } from '../../database/history/page-file.ts';
+import { forward, rebuild, startsOf, type StateSource } from '../../database/history/past.ts';
+import { coversIndex, type IndexRange, joinRanges } from '../../database/history/ranges.ts';
+import { checkpointOf } from '../../database/history/recorder.ts';
+import { type Rebuilt, Replay } from '../../database/history/replay.ts';
+import { decodeEntry } from '../../database/state/entry.ts';
+import { stateOf } from '../../database/state/metadata.ts';
+import type { Index } from '../../replication/raft/entry.ts';
+import { DamagedPage, PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
+import type { Scanned } from '../../volume/past/cut.ts';
+import { LabelScan } from '../../volume/past/label-scan.ts';
+
+/** What a line is made of. */
+export interface LineParts extends Omit<StateSource, 'end'> {
+  /** The entries of a log. They may begin before the checkpoint, and may not be committed. */
+  readonly log: readonly StoredBlock[];
+  /** Whether the group goes on from the end of this line. */
+  readonly isLiving: boolean;
+}
+
+/** Its methods throw a `QuorliteError`: `not-kept`, `corrupt` or `disk-full`. */
+export class KeptLine {
+  readonly isLiving: boolean;
+  readonly checkpoint: Point;
+  /** The last entry that follows the checkpoint without a gap. */
+  readonly last: Index;
+  readonly #source: StateSource;
+  /** The states of a volume's database from here to the checkpoint have the same content. */
+  readonly #lastSavedCommit: Index;
+  readonly #entries: readonly IndexRange[];
+  #ranges: readonly IndexRange[] = [];
+  #lastCommit: Index | null = null;
+
+  constructor({ store, log, isLiving, ...source }: LineParts) {
+    const withLog = (list: (group: number, after: Index) => Iterable<StoredBlock>) =>
+      function* (group: number, after: Index = -1): Generator<StoredBlock> {
+        yield* list(group, after);
+        yield* log.filter(({ to }) => to.index > after);
+      };
+    const blocks = {
+      blocks: withLog((group, after) => store.blocks(group, after)),
+      entries: withLog((group, after) => store.entries(group, after)),
+      segments: (group: number) => store.segments(group),
+    };
+    const all = [...blocks.entries(source.group)];
+    this.isLiving = isLiving;
+    this.checkpoint = checkpointOf(source.saved);
+    this.#lastSavedCommit = stateOf(source.saved.mark).replies.lastIndex;
+    this.#entries = joinRanges(all.map(({ from, to }) => ({ from: from.index, to: to.index })));
+    this.last = this.#reachFrom(this.checkpoint.index);
+    this.#source = { ...source, store: blocks, end: { index: this.last } };
+  }
+
+  /** The states that the line has, in ascending order. Call `learn` first. */
+  get ranges(): readonly IndexRange[] {
+    return this.#ranges;
+  }
+
+  /** The last commit of a volume's database. */
+  get lastCommit(): Index {
+    this.#lastCommit ??= this.#findLastCommit();
+    return this.#lastCommit;
+  }
+
+  async learn(): Promise<void> {
+    const starts = await startsOf(this.#source);
+    this.#ranges = joinRanges(
+      starts.map(({ index }) => ({ from: index, to: this.#reachFrom(index) })),
+    );
+  }
+
+  /** Makes the search leave the line alone, after damage was found in it. */
+  condemn(): void {
+    this.#ranges = [];
+  }
+
+  /** Returns the states from a position of a volume's database on, or null if the line lacks it. */
+  rangeFrom(position: Index): IndexRange | null {
+    const isSaved = this.#lastSavedCommit <= position && position <= this.checkpoint.index;
+    const from = isSaved ? this.checkpoint.index : position;
+    const range = this.#ranges.find((one) => coversIndex([one], from));
+    return range === undefined ? null : { from, to: range.to };
+  }
+
+  /** Returns the last state at or before `index` that has a digest, if the line shows it. */
+  pointAt(index: Index): LogPoint | null {
+    if (index === this.checkpoint.index) return { index, digest: this.checkpoint.digest };
+    const { store, group } = this.#source;
+    const digest = digestIn(store.entries(group, index - 1), index);
+    return digest === null ? null : { index, digest };
+  }
+
+  /** Finds the labelled commits in a range that follow the state `metadataIndex`. */
+  async scan({ from, to }: IndexRange, metadataIndex: Index): Promise<Scanned> {
+    const labels = new LabelScan(from, { metadataIndex, moment: LATEST });
+    await forward({ ...this.#source, end: { index: to } }, labels);
+    return { index: from, startsLate: false, commits: labels.commits, lack: null };
+  }
+
+  /** Whether `view` needs no copy of the checkpoint for that state. */
+  isAfterCheckpoint(index: Index): boolean {
+    return index >= this.checkpoint.index;
+  }
+
+  /** Makes `pages` a state after the checkpoint. They stay readable only while the line is open. */
+  view(index: Index, pages: PageFile): Promise<Rebuilt> {
+    const { saved } = this.#source;
+    pages.borrow(saved);
+    pages.pageCount = saved.pageCount;
+    const replay = new Replay(
+      pages,
+      this.checkpoint,
+      { ...LATEST, index },
+      stateOf(saved.mark).replies,
+    );
+    return asCorrupt(forward(this.#source, replay).then(() => replay.result()));
+  }
+
+  /** Makes `pages` a complete copy of a state. */
+  rebuild(index: Index, pages: PageFile): Promise<Rebuilt> {
+    return asCorrupt(rebuild(this.#source, { ...LATEST, index }, pages));
+  }
+
+  /** The size of the checkpoint. */
+  get bytes(): number {
+    return this.#source.saved.pageCount * PAGE_BYTES;
+  }
+
+  #reachFrom(index: Index): Index {
+    return this.#entries.find((range) => coversIndex([range], index))?.to ?? index;
+  }
+
+  #findLastCommit(): Index {
+    const { store, group } = this.#source;
+    let lastCommit = this.#lastSavedCommit;
+    let read = this.checkpoint.index;
+    let hasChanges = false;
+    for (const stored of store.entries(group, read)) {
+      const block = stored.from.index <= read && read < stored.to.index ? stored.read() : null;
+      for (const { index, data } of block === null ? [] : entriesOf(block)) {
+        const entry = index > read ? decodeEntry(data) : null;
+        if (entry === null || entry === 'newer') continue;
+        read = index;
+        hasChanges = (hasChanges && !entry.begins) || entry.body.length > 0;
+        if (hasChanges && entry.ends) lastCommit = index;
+        hasChanges &&= !entry.ends;
+      }
+    }
+    return lastCommit;
+  }
+}
+
+/** Converts the error of a damaged page. */
+export async function asCorrupt<T>(work: Promise<T>): Promise<T> {
+  try {
+    return await work;
+  } catch (error) {
+    throw error instanceof DamagedPage ? new QuorliteError('corrupt', error.message) : error;
+  }
+}

@@ -1,0 +1,201 @@
+/**
+ * Finds the newest consistent state of each volume and database on a stopped node. A state that
+ * its database no longer has is rebuilt at once, so the result is known before anything changes.
+ */
+
+import { checkFreeSpace } from '../../base/disk/free-space.ts';
+import { must } from '../../base/pure/assert.ts';
+import { CleanupStack } from '../../base/pure/cleanup-stack.ts';
+import { hasCode } from '../../base/pure/errors.ts';
+import type { GroupId } from '../../base/pure/ids.ts';
+import type { DatabaseRecord } from '../../cluster/catalog/records.ts';
+import { volumeOf } from '../../cluster/catalog/volume-rules.ts';
+import type {
+  ConsistentState,
+  OwnState,
+  OwnSubject,
+} from '../../cluster/databases/recovery-plan.ts';
+import { settingsAnew } from '../../cluster/history/publish.ts';
+import { scratchPathIn } from '../../replication/host/survivor.ts';
+import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
+import { metadataVolumeOf } from '../../sqlite/request/database-settings.ts';
+import type { KeptGroups, OpenedGroup } from './kept-groups.ts';
+import { copyPathIn, saveCopy } from './state-copies.ts';
+import { type FoundVolume, type LineState, VolumeSearch } from './volume-search.ts';
+
+const NO_VOLUME = { sum: 0, isMovedIn: true };
+
+/** @throws {QuorliteError} `disk-full` if the disk has no room for the earlier states; `disk` */
+export async function findOwnSubjects(kept: KeptGroups): Promise<OwnSubject[]> {
+  const { records, survivor } = kept;
+  const finder = new SubjectFinder(kept);
+  const byLineage = Map.groupBy(records, ({ lineage }) => lineage);
+  const byVolume = Map.groupBy(records, volumeOf);
+  const subjects: OwnSubject[] = [];
+  for (const record of records.filter(({ endedMs }) => endedMs === null)) {
+    const { id: group, lineage, settings } = record;
+    const volume = metadataVolumeOf(settings);
+    if (volume !== null) {
+      const state = await finder.ofVolume(record, byVolume.get(volume) ?? []);
+      subjects.push({ kind: 'volume', name: volume, lineage, group, state });
+    } else if (settings.volume === undefined) {
+      const state = await finder.ofDatabase(record, byLineage.get(lineage) ?? []);
+      subjects.push({ kind: 'database', name: String(record.name), lineage, group, state });
+    }
+  }
+  // The first start makes a database of each copy.
+  if (finder.copiedBytes > 0)
+    checkFreeSpace(survivor.ports.disk, kept.dataPath, finder.copiedBytes);
+  return subjects;
+}
+
+class SubjectFinder {
+  copiedBytes = 0;
+  readonly #kept: KeptGroups;
+  /** Whether no other node can have had a commit that this one lacks. */
+  readonly #hasAll: boolean;
+  readonly #times: ReadonlyMap<GroupId, number>;
+
+  constructor(kept: KeptGroups) {
+    const { config, id, unfinished, databases } = kept.survivor;
+    const voters = [...config.voters, ...config.votersOutgoing];
+    this.#kept = kept;
+    this.#times = new Map(databases.map(({ group, lastWriteMs }) => [group, lastWriteMs]));
+    this.#hasAll = unfinished === null && voters.every((voter) => voter === id);
+  }
+
+  /** `lineage` has all groups of the database, oldest first. */
+  async ofDatabase(
+    living: DatabaseRecord,
+    lineage: readonly DatabaseRecord[],
+  ): Promise<OwnSubject['state']> {
+    if (this.#kept.isUnusable(living)) return 'unusable';
+    for (const record of lineage.toReversed()) {
+      using opened = await this.#kept.open(record);
+      for (const line of opened.lines.toSorted((a, b) => b.last - a.last)) {
+        const index = Math.min(line.last, this.#kept.endBeforeJumpOf(record));
+        const found = { record, line, index };
+        if (line.isLiving && index >= record.begins) return this.#presentDatabase(found);
+        if (index < Math.max(1, record.begins)) continue;
+        const clockMs = await this.#copy(found);
+        if (clockMs !== null)
+          return {
+            states: [ownStateOf(found, null, false)],
+            clockMs,
+            ...NO_VOLUME,
+            ...this.#endsOf(found),
+          };
+      }
+    }
+    return 'not received';
+  }
+
+  /** `records` has all groups of the volume, oldest first. */
+  async ofVolume(
+    metadata: DatabaseRecord,
+    records: readonly DatabaseRecord[],
+  ): Promise<OwnSubject['state']> {
+    using stack = new CleanupStack();
+    const groups: OpenedGroup[] = [];
+    for (const record of records) groups.push(stack.use(await this.#kept.open(record)));
+    const search = new VolumeSearch(this.#kept, metadata, groups);
+    const isLeftOut = this.#kept.survivor.found.leftOut?.has(metadata.id) === true;
+    const isUnfinished = metadata.settings.attached?.unfinished === true;
+    const present = isLeftOut || isUnfinished ? null : await search.present();
+    if (present !== null && (this.#hasAll || this.#isUntouchedCopy(present)))
+      return this.#stateOf(present);
+    // A copy that meets damage takes its line out of the search.
+    for (
+      let found = await search.newest();
+      found !== null && !isLeftOut;
+      found = await search.newest()
+    )
+      if (await this.#copyEarlier(found)) return this.#stateOf(found);
+    if (isUnfinished) return 'unfinished';
+    const isDamaged = records.some((one) => one.endedMs === null && this.#kept.isUnusable(one));
+    return isDamaged ? 'unusable' : 'not received';
+  }
+
+  #presentDatabase(found: LineState): ConsistentState {
+    const clockMs = must(
+      this.#times.get(found.record.id),
+      () => `${found.record.name} was not examined`,
+    );
+    return {
+      states: [ownStateOf(found, null, true)],
+      clockMs,
+      ...NO_VOLUME,
+      ...this.#endsOf(found),
+    };
+  }
+
+  /** The restore of a cluster leaves the positions of the old one, until the volume is mounted. */
+  #isUntouchedCopy({ metadata, files }: FoundVolume): boolean {
+    const isUntouched = ({ record, line }: LineState): boolean =>
+      record.id === record.lineage && record.begins > 0 && line.lastCommit <= record.begins;
+    const isRestoring = this.#kept.survivor.found.catalog.planned.size > 0;
+    return !isRestoring && [metadata, ...files.values()].every(isUntouched);
+  }
+
+  #stateOf({ metadata, files, ...facts }: FoundVolume): ConsistentState {
+    const own = (state: LineState, token: string | null): OwnState =>
+      ownStateOf(state, token, isCurrent(state));
+    const states = [
+      own(metadata, null),
+      ...files.entries().map(([token, file]) => own(file, token)),
+    ] as const;
+    return { states, ...facts, ...this.#endsOf(metadata) };
+  }
+
+  #endsOf({ record, line }: LineState): Pick<ConsistentState, 'end' | 'committed'> {
+    const last = line.pointAt(line.last) ?? line.checkpoint;
+    const end = line.pointAt(Math.min(line.last, this.#kept.endBeforeJumpOf(record))) ?? last;
+    const commit = Math.max(this.#kept.commitOf(record), line.checkpoint.index);
+    const isCertain = this.#hasAll || !line.isLiving || commit >= end.index;
+    return { end, committed: (isCertain ? null : line.pointAt(commit)) ?? end };
+  }
+
+  async #copyEarlier({ metadata, files }: FoundVolume): Promise<boolean> {
+    for (const state of [metadata, ...files.values()])
+      if (!isCurrent(state) && (await this.#copy(state)) === null) return false;
+    return true;
+  }
+
+  /** Saves a state in the temporary folder, and returns its time. Returns null if it is damaged. */
+  async #copy({ record, line, index }: LineState): Promise<number | null> {
+    const { disk, clock } = this.#kept.survivor.ports;
+    const path = copyPathIn(scratchPathIn(this.#kept.dataPath), record.id);
+    using pages = this.#kept.makePages(line.bytes);
+    try {
+      const point = await line.rebuild(index, pages);
+      this.copiedBytes += pages.pageCount * PAGE_BYTES;
+      await saveCopy({ disk, clock, path }, { pages, point });
+      return point.clockMs;
+    } catch (error) {
+      if (!hasCode(error, 'corrupt') && !hasCode(error, 'not-kept')) throw error;
+      line.condemn();
+      return null;
+    }
+  }
+}
+
+function isCurrent({ line, index }: LineState): boolean {
+  return line.isLiving && index >= line.lastCommit;
+}
+
+function ownStateOf(
+  { record, index }: LineState,
+  token: string | null,
+  isCurrent: boolean,
+): OwnState {
+  const { id: group, name, lineage } = record;
+  return {
+    group,
+    index,
+    token,
+    isCurrent,
+    name: String(name),
+    settings: settingsAnew(record),
+    isFirst: group === lineage,
+  };
+}

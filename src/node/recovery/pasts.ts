@@ -1,0 +1,54 @@
+/**
+ * Says whether a state of the node and the archive lie on one past. Each entry names the digest of
+ * the one before, so one log follows another exactly if it passes through that one's last digest.
+ */
+
+import { nullIf } from '../../base/system/failures.ts';
+import { type Archived, keyOf } from '../../cluster/archive/manifest.ts';
+import type { ComparedNode } from '../../cluster/archive/newer.ts';
+import type { Reader } from '../../cluster/archive/reader.ts';
+import type { ConsistentState, LogPoint } from '../../cluster/databases/recovery-plan.ts';
+import { digestInBlock } from '../../database/history/log-blocks.ts';
+import { FIRST_DIGEST } from '../../database/state/entry.ts';
+
+/**
+ * With `uncommitted`, the node's log has gone another way only after the last entry that the node
+ * knew to be committed, as that of a deposed leader does. `two` includes the case of no proof.
+ */
+export type Pasts = 'one' | 'uncommitted' | 'two';
+
+/** Compares the log of a database, or of a volume's metadata. @throws {QuorliteError} `disk` */
+export async function pastsOf(
+  reader: Reader,
+  { survived, hasState }: ComparedNode,
+  { states: [{ group }], end, committed }: ConsistentState,
+): Promise<Pasts> {
+  // An earlier recovery has made the group, without what the archive has.
+  if (group > survived.newestId) return 'two';
+  const key = keyOf(survived.cluster, group);
+  const archived = reader.manifest.databases[key];
+  const archivedEnd = archived?.spans.at(-1)?.end;
+  if (archived === undefined || archivedEnd === undefined) return 'one';
+  if (archivedEnd.digest === end.digest || hasState(group, archivedEnd)) return 'one';
+  const passes = (point: LogPoint): Promise<boolean | null> =>
+    passesThrough(reader, { key, archived }, point).catch(nullIf('corrupt'));
+  if ((await passes(end)) === true) return 'one';
+  return committed.index < end.index && (await passes(committed)) === true ? 'uncommitted' : 'two';
+}
+
+async function passesThrough(
+  reader: Reader,
+  { key, archived }: { readonly key: string; readonly archived: Archived },
+  { index, digest }: LogPoint,
+): Promise<boolean> {
+  const { spans } = archived;
+  const isKnown = spans.some(({ point, end }) => point.digest === digest || end.digest === digest);
+  if (isKnown || digest === FIRST_DIGEST) return true;
+  const span = spans.findLast(({ point, end }) => point.index <= index && index < end.index);
+  if (span === undefined) return false;
+  for await (const block of reader.blocks(key, span, index)) {
+    const found = digestInBlock(block, index);
+    if (found !== null) return found === digest;
+  }
+  return false;
+}

@@ -1,0 +1,78 @@
+/** Gets the state of a volume that a plan names, from the node or from the archive. */
+
+import { parentOf } from '../../base/disk/replace-file.ts';
+import { must } from '../../base/pure/assert.ts';
+import { groupOf } from '../../cluster/archive/manifest.ts';
+import { damageOf } from '../../cluster/archive/reader.ts';
+import { salvage } from '../../cluster/archive/salvage.ts';
+import type { ConsistentState, OwnState } from '../../cluster/databases/recovery-plan.ts';
+import { makePages } from '../../cluster/history/local-history.ts';
+import { liveBlobsIn } from '../../database/blobs/rows.ts';
+import type { PageFile } from '../../database/history/page-file.ts';
+import type { DatabaseToken } from '../../volume/core/protocol.ts';
+import { type ArchivedMoment, choiceOf } from '../../volume/past/from-archive.ts';
+import type { InstalledFile, InstalledVolume } from './install-volume.ts';
+import { ownPagesOf, placeOfCopy } from './own-pages.ts';
+import type { ComparedArchive, RecoveryParts } from './replace.ts';
+import { loadCopy, saveCopy } from './state-copies.ts';
+
+/** A state from the archive. With `damage`, some files are older than the others, or missing. */
+export interface ArchivedVolume extends InstalledVolume {
+  readonly damage: string | null;
+}
+
+/** Whether a database still has the state that the plan has found in it. */
+export function isInPlace({ agent }: RecoveryParts, { group, isCurrent }: OwnState): boolean {
+  return isCurrent && agent.catalog.databases.has(group);
+}
+
+/** With `copiesAll`, no file stays in its database. @throws {QuorliteError} */
+export async function volumeFromNode(
+  parts: RecoveryParts,
+  { states: [metadata, ...others] }: ConsistentState,
+  copiesAll: boolean,
+): Promise<InstalledVolume> {
+  const files = new Map<DatabaseToken, InstalledFile>();
+  for (const state of others) {
+    const stays = !copiesAll && isInPlace(parts, state);
+    const token = must(state.token, () => `${state.name} has no token`);
+    files.set(token, { ...state, content: stays ? state.index : () => ownPagesOf(parts, state) });
+  }
+  return { metadata: await ownPagesOf(parts, metadata), settings: metadata.settings, files };
+}
+
+/** Downloads all SQLite files, so that any damage shows before a change. @throws {QuorliteError} */
+export async function volumeFromArchive(
+  parts: RecoveryParts,
+  archive: ComparedArchive,
+  { metadata, files: states }: ArchivedMoment,
+): Promise<ArchivedVolume> {
+  const files = new Map<DatabaseToken, InstalledFile>();
+  let damage: string | null = null;
+  for (const [token, state] of states) {
+    const found = await salvage(archive, choiceOf(state)).catch(damageOf);
+    damage ??= typeof found === 'string' ? found : found.damage;
+    if (typeof found === 'string') continue;
+    using _pages = found.pages;
+    const place = placeOfCopy(parts, `archived-${files.size}`);
+    place.disk.makeDirectory(parentOf(place.path));
+    await saveCopy(place, found);
+    const { key, lineage, name, settings } = state.group;
+    const content = (): ReturnType<typeof loadCopy> =>
+      loadCopy(place, (bytes) => makePages(parts, bytes));
+    files.set(token, { group: groupOf(key), isFirst: key === lineage, name, settings, content });
+  }
+  return { metadata, settings: metadata.group.settings, files, damage };
+}
+
+/** Gives the volume `to` the blobs that a state of the volume `from` names, as far as they exist. */
+export async function copyBlobs(
+  { node }: RecoveryParts,
+  metadata: PageFile,
+  { from, to }: { readonly from: string; readonly to: string },
+): Promise<void> {
+  const { files } = node.blobs.ofVolume(from);
+  const target = node.blobs.ofVolume(to);
+  for (const ref of liveBlobsIn(metadata))
+    await target.put({ ref, from: 0, stored: files.read(ref.id, { from: 0, to: ref.length }) });
+}
