@@ -10,7 +10,8 @@ export const FOLDERS: Readonly<Record<string, string>> = {
   replication: 'raft chain journal peer replica host standalone',
   sqlite: 'result request text rows wasm+vector+functions pages execute+load',
   database:
-    'state changes history pinned blobs replicas machine requests+pages relay session load workers .',
+    'state changes history pinned blobs replicas machine requests+pages relay session load ' +
+    'workers .',
   cluster:
     'discovery objects targets clock local catalog control users history background past scrub ' +
     'redundancy placement databases sinks backups archive',

@@ -118,7 +118,7 @@ export interface OpenDatabaseOptions {
   readonly rules?: DatabaseMachineOptions['rules'];
   readonly reserve?: DatabaseMachineOptions['reserve'];
   readonly makeRecorder?: DatabaseMachineOptions['makeRecorder'];
-  readonly beforeChange?: DatabaseMachineOptions['beforeChange'];
+  readonly admitChange?: DatabaseMachineOptions['admitChange'];
   readonly refusalOfBlobs?: DatabaseMachineOptions['refusalOfBlobs'];
   readonly handOverChanges?: DatabaseMachineOptions['handOverChanges'];
   readonly onSnapshot?: DatabaseMachineOptions['onSnapshot'];
@@ -183,7 +183,7 @@ function machineOn(main: MainFile, options: OpenDatabaseOptions): DatabaseMachin
     isInternal: options.isInternal,
     reserve: options.reserve,
     makeRecorder: options.makeRecorder,
-    beforeChange: options.beforeChange,
+    admitChange: options.admitChange,
     refusalOfBlobs: options.refusalOfBlobs,
     handOverChanges: options.handOverChanges,
     onSnapshot: options.onSnapshot,

@@ -197,8 +197,13 @@ export class Undos {
       if (reason !== null) return { kind: 'refused', reason };
       await finished(history.syncNames());
       // The entries since the checkpoint may have given way already.
-      if (history.reachFrom(group, index) < recorder.last.index)
+      if (history.reachFrom(group, index) < recorder.last.index) {
+        const lastCommit = machines.get(group)?.changedIndex ?? 0;
         await checkpoint(this.#parts, group);
+        const saved = checkpointOf(recorder.main).index;
+        if (history.reachFrom(group, saved) < Math.min(lastCommit, recorder.last.index))
+          return { kind: 'refused', reason: 'its last writes are in no checkpoint yet' };
+      }
       // During a move, a copy may be incomplete, or may not stay until the operation.
       const { placement } = this.#parts.agent.catalog.databases.get(group) ?? {};
       const stays = (placement?.goal ?? placement?.nodes)?.includes(this.#parts.node.incarnation);

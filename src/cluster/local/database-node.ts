@@ -9,17 +9,11 @@ import { databaseLimits } from '../../base/system/open-files.ts';
 import { SystemClock } from '../../base/system/system.ts';
 import { NodeBlobs } from '../../database/blobs/node-blobs.ts';
 import { FormerChanges } from '../../database/changes/former-changes.ts';
-import { Recorder } from '../../database/history/recorder.ts';
 import { HistoryStore } from '../../database/history/store.ts';
 import type { UploadParts } from '../../database/load/upload.ts';
 import { reserveOf } from '../../database/machine/full-disk.ts';
 import type { DatabaseMachine } from '../../database/machine/machine.ts';
-import {
-  openDatabase,
-  type OpenDatabaseOptions,
-  poolOf,
-  THREADED_SQL,
-} from '../../database/open.ts';
+import { openDatabase, poolOf, THREADED_SQL } from '../../database/open.ts';
 import type { PinnedRow } from '../../database/pinned/files.ts';
 import { abilitiesOf } from '../../database/requests/abilities.ts';
 import type { FormerNodes } from '../../database/requests/changes.ts';
@@ -44,7 +38,6 @@ import { type OpenedNode, openNode as openHost } from '../../replication/host/op
 import type { Member } from '../../replication/raft/config.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { declareFunctions } from '../../sqlite/functions/declare.ts';
-import type { MainFile } from '../../sqlite/pages/main-file.ts';
 import {
   type DatabaseLimits,
   type DatabaseSettings,
@@ -52,6 +45,7 @@ import {
 } from '../../sqlite/request/database-settings.ts';
 import { ClusterClock } from '../clock/cluster-clock.ts';
 import { assembleDatabase } from './assemble-database.ts';
+import { hooksOf } from './database-hooks.ts';
 import { DatabaseRules } from './database-rules.ts';
 import { followFreeLine } from './follow-free-line.ts';
 import { askGrpcAddress, tellGrpcAddress } from './grpc-address.ts';
@@ -181,7 +175,7 @@ export class DatabaseNode {
           return records && !given.changes ? { ...given, changes: true } : given;
         };
         await finished(opened().history.reinstate(group, place.directory));
-        const past = opened().#pastOf(group, place.directory);
+        const past = hooksOf(opened(), group, place.directory);
         const refusalOfBlobs = (field: Uint8Array) => opened().blobs.refusalOf(group, field);
         const reserve = () => reserveOf(opened().opened);
         const rules = opened().rules.of(group);
@@ -405,15 +399,14 @@ export class DatabaseNode {
     this.#node.checkFreeSpace(bytes);
   }
 
-  /** Removes a group that has ended, with its data. `row` is null if no client has used it. */
+  /** Removes a group that has ended, with its data. `row` is null if the catalog has no name. */
   remove(group: GroupId, row: PinnedRow | null): void {
     const retire = (): void => {
       this.blobs.remove(group);
       this.host.groups.remove(group);
     };
     this.#release(group);
-    if (row === null) retire();
-    else this.pinGate.beforeRetirement(row, retire);
+    this.pinGate.beforeRetirement(group, row, retire);
   }
 
   *#retire(group: GroupId, directory: string): Task<void> {
@@ -488,19 +481,6 @@ export class DatabaseNode {
     this.history.close();
     this.clock.stop();
     await this.uploads.work.close();
-  }
-
-  /** Connects a database to the node's stores of earlier states and changes, and its repairs. */
-  #pastOf(group: GroupId, directory: string): Partial<OpenDatabaseOptions> {
-    return {
-      makeRecorder: (main: MainFile) =>
-        group === CLUSTER_GROUP ? null : new Recorder(this.history, group, main),
-      beforeChange: (change) => this.pinGate.beforeChange(group, change),
-      onSnapshot: () => this.onSnapshot(group),
-      onDamagedPage: () => this.onDamagedPage(group),
-      repairUnusable: this.members.length === 1 ? () => this.repairUnusable(group) : undefined,
-      handOverChanges: () => this.formerChanges.keep(group, directory),
-    };
   }
 
   #assemble(group: Group): ReplicatedDatabase {

@@ -15,9 +15,12 @@ export interface PinGate extends StateGuard {
    *
    * @throws {QuorliteError} `not-ready` if the checkpoint must be left for later
    */
-  beforeChange(group: GroupId, change: Change): Task<void>;
-  /** Calls `retire`, now or later, when the log of a dropped or replaced group may be deleted. */
-  beforeRetirement(row: PinnedRow, retire: () => void): void;
+  admitChange(group: GroupId, change: Change): Task<void>;
+  /**
+   * Calls `retire`, now or later, when the log of a dropped or replaced group may be deleted. `row`
+   * is null if the catalog has no name for the group.
+   */
+  beforeRetirement(group: GroupId, row: PinnedRow | null, retire: () => void): void;
   /** Runs after that, before the directory of the group goes. */
   beforeRemoval(group: GroupId): Task<void>;
   /**
@@ -33,8 +36,8 @@ export const OPEN_GATE: PinGate = {
   beforeSnapshot: () => null,
   onNoRoom: () => {},
   holdsBack: () => false,
-  *beforeChange() {},
-  beforeRetirement: (_row, retire) => retire(),
+  *admitChange() {},
+  beforeRetirement: (_group, _row, retire) => retire(),
   *beforeRemoval() {},
   beforeCollection: () => Promise.resolve(),
 };

@@ -42,7 +42,7 @@ export interface DatabaseMachineOptions {
   /** Default: the database has no history. */
   readonly makeRecorder?: ((main: MainFile) => Recorder | null) | undefined;
   /** See `MainFile.admitChange`. */
-  readonly beforeChange?: MainFile['admitChange'] | undefined;
+  readonly admitChange?: MainFile['admitChange'] | undefined;
   /** Called when a snapshot has replaced the database. */
   readonly onSnapshot?: (() => void) | undefined;
   /** Called when a read of `main.db` has failed. */

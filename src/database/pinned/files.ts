@@ -92,7 +92,8 @@ export class PinnedFiles {
       if (!this.rows.has(anchor)) this.rows.delete(id);
     for (const name of names) {
       const owners = NOTE.test(name) ? this.notes : this.rows;
-      if (!owners.has(Number.parseInt(name))) disk.remove(`${this.path}/${name}`);
+      const isLeftOver = name.endsWith('.tmp') || !owners.has(Number.parseInt(name));
+      if (isLeftOver) disk.remove(`${this.path}/${name}`);
     }
     for (const group of this.rows.keys())
       if (this.#has(group, 'log') && !this.#has(group, 'db') && !this.beginsEmpty(group))
@@ -137,9 +138,15 @@ export class PinnedFiles {
 
   /**
    * Keeps the checkpoint in a group's `directory`. With `link`, that takes neither time nor space,
-   * but the group's files must only be replaced or removed afterwards, and never changed.
+   * but the group's files must only be replaced or removed afterwards, and never changed. `signal`
+   * ends a copy early.
    */
-  *saveBase(group: GroupId, directory: string, how: 'link' | 'copy'): Task<void> {
+  *saveBase(
+    group: GroupId,
+    directory: string,
+    how: 'link' | 'copy',
+    signal?: AbortSignal,
+  ): Task<void> {
     const disk = this.#disk;
     const kinds = BASE_KINDS.filter((kind) => disk.exists(`${directory}/main.${kind}`));
     for (const kind of kinds) {
@@ -147,7 +154,7 @@ export class PinnedFiles {
       const target = this.#pathOf(group, kind);
       this.#remove(target);
       if (kind === 'db') yield directorySynced(disk, this.path);
-      if (how === 'copy' || !this.#link(source, target)) yield* this.#copy(source, target);
+      if (how === 'copy' || !this.#link(source, target)) yield* this.#copy(source, target, signal);
     }
     yield directorySynced(disk, this.path);
     this.#awaitingBase.delete(group);
@@ -209,14 +216,16 @@ export class PinnedFiles {
     return this.#disk.exists(target);
   }
 
-  *#copy(source: string, target: string): Task<void> {
+  *#copy(source: string, target: string, signal?: AbortSignal): Task<void> {
     checkFreeSpace(this.#disk, this.path, fileBytes(this.#disk, source));
     const file = this.#disk.open(source, 'existing');
     try {
       yield* this.#write(target, function* () {
         const piece = new Uint8Array(Math.min(COPIED_BYTES, file.size()));
-        for (let at = 0; at < file.size(); at += COPIED_BYTES)
+        for (let at = 0; at < file.size(); at += COPIED_BYTES) {
+          signal?.throwIfAborted();
           yield piece.subarray(0, file.read(piece, at));
+        }
       });
     } finally {
       file.close();

@@ -5,7 +5,7 @@
  */
 
 import type { Clock } from '../../base/pure/clock.ts';
-import { messageOf } from '../../base/pure/errors.ts';
+import { hasCode, messageOf } from '../../base/pure/errors.ts';
 import type { GroupId, NodeId } from '../../base/pure/ids.ts';
 import { type Logger, LogLimit } from '../../base/pure/logger.ts';
 import { isOperational } from '../../base/system/failures.ts';
@@ -42,6 +42,7 @@ export interface HeldAppendsParts {
   readonly logger: Logger;
   readonly entryBlobs: () => Pick<EntryBlobs, 'mayHave' | 'fetchForEntries'>;
   readonly deliver: (replica: Replica, append: Append) => void;
+  readonly onNoRoom?: (group: GroupId) => void;
 }
 
 /** Further appends are lost. A leader that gets no reply repeats them. */
@@ -109,6 +110,7 @@ export class HeldAppends {
 
   #report(group: GroupId, error: unknown): void {
     const isExpected = this.#scope.expect(error, isOperational);
+    if (hasCode(error, 'disk-full')) this.#parts.onNoRoom?.(group);
     if (!isExpected || !this.#logLimit.allows(String(group))) return;
     const text = 'This node falls behind, because it cannot store the contents of files';
     this.#parts.logger.warn?.(text, { group, reason: messageOf(error) });

@@ -114,8 +114,9 @@ export class Host {
     const { clock, logger, entryBlobs } = ports;
     const onComplete = (replica: Replica, append: CoreMessage): void =>
       this.#deliver(replica, append);
+    const onNoRoom = (group: GroupId): void => ports.stateGuard?.().onNoRoom(group);
     this.#held = entryBlobs
-      ? new HeldAppends({ clock, logger, entryBlobs, deliver: onComplete })
+      ? new HeldAppends({ clock, logger, entryBlobs, deliver: onComplete, onNoRoom })
       : null;
   }
 

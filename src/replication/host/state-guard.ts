@@ -4,11 +4,11 @@ import type { GroupId } from '../../base/pure/ids.ts';
 export interface StateGuard {
   /**
    * Called before a snapshot replaces a group's log and state. Returns null if that may happen now.
-   * Otherwise wait, and dispose of the result once the snapshot is installed or ignored. The promise
-   * rejects with a `QuorliteError` if the snapshot must be refused.
+   * Otherwise wait, and dispose of the result once the snapshot is installed or ignored. The
+   * promise rejects with a `QuorliteError` if the snapshot must be refused.
    */
   beforeSnapshot(group: GroupId): Promise<Disposable> | null;
-  /** Called when a snapshot was refused for lack of disk space. */
+  /** Called when a snapshot or the blobs of an entry were refused for lack of disk space. */
   onNoRoom(group: GroupId): void;
   /** Whether the node must take no further entries of a group. */
   holdsBack(group: GroupId): boolean;

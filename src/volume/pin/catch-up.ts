@@ -1,7 +1,7 @@
 /**
- * The stored positions of an idle volume can be outdated for good: a tenure may have ended before it
- * stored its last ones, and a load or a restore of the cluster gives a file a new log. A node then
- * proves its state in another way. It has all that the leaders have, twice, with no change between.
+ * The stored positions of an idle volume can be outdated for good: a tenure may have ended before
+ * it stored its last ones, and a load or a restore of the cluster gives a file a new log. A node
+ * then proves its state in another way: it has all that the leaders have, twice, with no change.
  */
 
 import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';

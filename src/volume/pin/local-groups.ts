@@ -1,6 +1,7 @@
 /** Says which states of its groups a running node can rebuild from their checkpoints and logs. */
 
 import { finished } from '../../base/disk/task.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { nullIf } from '../../base/system/failures.ts';
 import type { DatabaseNode } from '../../cluster/local/database-node.ts';
@@ -99,6 +100,14 @@ export class LocalGroups {
     return this.#node.machines.get(group)?.main.mark?.index ?? this.#saved.get(group)?.index ?? 0;
   }
 
+  /** Returns the index after which a saved log must begin. */
+  firstNeededOf(group: GroupId): Index {
+    const checkpoint = this.checkpointOf(group);
+    if (this.#node.machines.has(group)) return checkpoint;
+    // The last checkpoint that was let through may have failed before the group closed.
+    return Math.min(checkpoint, this.#logOf(group).start);
+  }
+
   /** Whether the log of a group goes on from its checkpoint. */
   hasLog(group: GroupId): boolean {
     const { start, last } = this.#logOf(group);
@@ -106,12 +115,19 @@ export class LocalGroups {
     return start <= checkpoint && checkpoint < last;
   }
 
-  /** Yields the entries after `after` that the log has now, committed or not. It may pause. */
+  /**
+   * Yields the entries after `after` that the log has now, committed or not. It may pause.
+   *
+   * @throws {QuorliteError} `not-ready` if a checkpoint has removed some of them meanwhile
+   */
   *entriesOf(group: GroupId, after: Index): Generator<Entry> {
-    const { last } = this.#logOf(group);
+    const { start, last } = this.#logOf(group);
+    if (after < start) return;
     for (let index = after + 1; index <= last; index++) {
       // The group may have woken or fallen asleep, or a new leader may have cut its log.
-      const entry = this.#logOf(group).entryAt(index);
+      const log = this.#logOf(group);
+      if (index <= log.start) throw new QuorliteError('not-ready', 'the log has moved on');
+      const entry = log.entryAt(index);
       if (entry === undefined) return;
       yield entry;
     }

@@ -1,12 +1,13 @@
 /**
  * Keeps a node from destroying its last consistent state of a volume or database before it has the
- * next one. A step that the pinned state does not need goes on. Any other waits for the pin to move,
- * or sets the group's old state aside first. docs/internals/ARCHITECTURE.md has the reasons.
+ * next one. A step that the pinned state does not need goes on. Any other waits for the pin to
+ * move, or sets the group's old state aside first. docs/internals/ARCHITECTURE.md has the reasons.
  */
 
 import { FREE_BYTES } from '../../base/disk/free-space.ts';
 import { settled, type Task } from '../../base/disk/task.ts';
 import { must } from '../../base/pure/assert.ts';
+import { CleanupStack } from '../../base/pure/cleanup-stack.ts';
 import { hasCode, QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { isOperational } from '../../base/system/failures.ts';
@@ -43,6 +44,8 @@ export class Pins implements PinGate {
   readonly #upkeep: PinUpkeep;
   /** The groups that have left the catalog, and whose directories are still here. */
   readonly #retiring = new Map<GroupId, DatabaseRecord>();
+  /** Keeps the pins where they are until those directories have gone. */
+  readonly #frozenUntilRemoval = new Map<GroupId, Disposable>();
 
   constructor(parts: Parts) {
     const { node, scope, clock, logger, random, agent, table } = parts;
@@ -53,7 +56,7 @@ export class Pins implements PinGate {
     this.#upkeep = new PinUpkeep(this.#parts);
   }
 
-  *beforeChange(group: GroupId, { mark, changed }: Change): Task<void> {
+  *admitChange(group: GroupId, { mark, changed }: Change): Task<void> {
     const record = this.#recordOf(group);
     if (record === undefined) return;
     if (changed === null) yield* this.#keepBase(record);
@@ -79,10 +82,13 @@ export class Pins implements PinGate {
     return this.#upkeep.heldBack.get(group)?.awaits(group) === false;
   }
 
-  beforeRetirement(row: PinnedRow, retire: () => void): void {
-    const { scope, node } = this.#parts;
+  beforeRetirement(group: GroupId, given: PinnedRow | null, retire: () => void): void {
+    const { scope, node, files } = this.#parts;
+    if (this.#retiring.has(group)) return;
+    // The catalog may have forgotten a group that an earlier process began to set aside.
+    const row = given ?? files.rows.get(group);
+    if (row === undefined) return retire();
     const record = recordOfPinned(row);
-    if (this.#retiring.has(row.id)) return;
     if (!this.#upkeep.mayNeed(record)) return retire();
     this.#retiring.set(row.id, record);
     const retiring = this.#makeWayForRetirement(record).then(() => {
@@ -97,7 +103,8 @@ export class Pins implements PinGate {
   *beforeRemoval(group: GroupId): Task<void> {
     const record = this.#recordOf(group);
     if (record !== undefined) yield* this.#keepBase(record);
-    if (record !== undefined) this.#upkeep.pinOf(record)?.frozen.delete(group);
+    this.#frozenUntilRemoval.get(group)?.[Symbol.dispose]();
+    this.#frozenUntilRemoval.delete(group);
     this.#retiring.delete(group);
     this.#upkeep.onRemoved(group);
     this.#parts.groups.forget(group);
@@ -130,10 +137,11 @@ export class Pins implements PinGate {
   /** Resolves when the pin allows the step, or that has taken too long. */
   async #waitFor(pin: VolumePin, demand: Demand): Promise<void> {
     const { clock, scope } = this.#parts;
-    const deadline = clock.now() + WAIT_MS;
+    // If an earlier step still waits, the pin is stuck, and one more look is enough.
+    const deadline = clock.now() + (pin.demands.has(demand.group) ? LOOK_MS : WAIT_MS);
     const isOver = (): boolean =>
       pin.allows(demand) ||
-      pin.frozen.has(demand.group) ||
+      pin.isFrozen(demand.group) ||
       this.#retiring.has(demand.group) ||
       scope.isStopped;
     if (!isOver()) this.#upkeep.putOff(pin, demand);
@@ -152,17 +160,14 @@ export class Pins implements PinGate {
     const isLong = logBytes >= Math.max(LOG_FACTOR * node.options.compactBytes, stateBytes / 2);
     const { freeBytes, low } = node.opened.space;
     const isDue = isLong || low || (freeBytes < FREE_BYTES.history && logBytes >= SHORT_LOG_BYTES);
-    if (!isDue || pin.frozen.has(id) || this.#retiring.has(id) || scope.isStopped) throw notYet();
-    pin.frozen.add(id);
+    if (!isDue || pin.isFrozen(id) || this.#retiring.has(id) || scope.isStopped) throw notYet();
     try {
+      using _frozen = pin.freeze(id);
       yield settled(pin.setAside.saveLog(rowOf(record)));
       yield* pin.setAside.saveBase(id, 'copy');
     } catch (error) {
       if (hasCode(error, 'disk-full')) this.#upkeep.holdBack(pin, id);
       throw hasCode(error, 'disk-full') || scope.isStopped ? notYet() : error;
-    } finally {
-      pin.frozen.delete(id);
-      pin.restart();
     }
     if (!pin.setAside.has(id)) throw notYet();
   }
@@ -171,22 +176,19 @@ export class Pins implements PinGate {
   async #freeze(pin: VolumePin, record: DatabaseRecord): Promise<Disposable> {
     const { id } = record;
     // A copy may be under way, for a checkpoint.
-    while (pin.frozen.has(id)) {
+    while (pin.isFrozen(id)) {
       await this.#parts.scope.sleep(LOOK_MS);
       this.#parts.scope.signal.throwIfAborted();
     }
-    const thaw = (): void => {
-      pin.frozen.delete(id);
-      pin.restart();
-    };
-    pin.frozen.add(id);
-    try {
-      await this.#saveLog(record);
-    } catch (error) {
-      thaw();
-      throw error;
-    }
-    return { [Symbol.dispose]: thaw };
+    using undo = new CleanupStack();
+    undo.use(pin.freeze(id));
+    await this.#saveLog(record);
+    return undo.move();
+  }
+
+  async #setAsideForRemoval(pin: VolumePin | null, record: DatabaseRecord): Promise<void> {
+    if (pin === null) await this.#saveLog(record);
+    else this.#frozenUntilRemoval.set(record.id, await this.#freeze(pin, record));
   }
 
   async #makeWayForRetirement(record: DatabaseRecord): Promise<void> {
@@ -197,8 +199,7 @@ export class Pins implements PinGate {
       await pin?.advance();
       const isFree = !this.#upkeep.mayNeed(record) || (demand && pin?.allows(demand)) === true;
       if (isFree) return void this.#retiring.delete(record.id);
-      const saving = pin === null ? this.#saveLog(record) : this.#freeze(pin, record);
-      if (await scope.succeeds(saving, isOperational)) return;
+      if (await scope.succeeds(this.#setAsideForRemoval(pin, record), isOperational)) return;
       if (pin && demand) this.#upkeep.putOff(pin, demand);
     }
   }

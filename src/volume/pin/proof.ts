@@ -1,6 +1,6 @@
 /**
- * What makes a state of a volume consistent: its metadata database stores a position for each SQLite
- * file, and the node has each file at exactly that position. Nothing here does I/O.
+ * What makes a state of a volume consistent: its metadata database stores a position for each
+ * SQLite file, and the node has each file at exactly that position. Nothing here does I/O.
  */
 
 import type { GroupId } from '../../base/pure/ids.ts';

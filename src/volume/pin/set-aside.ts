@@ -46,10 +46,12 @@ export class SetAside {
 
   /** Does nothing unless `saveLog` came before. See `PinnedFiles.saveBase`. */
   *saveBase(group: GroupId, how: 'link' | 'copy'): Task<void> {
-    const { files, groups } = this.#storage;
+    const { files, groups, scope } = this.#storage;
+    // A link is the last chance to keep the checkpoint, so a stop does not end it.
+    const signal = how === 'copy' ? scope.signal : undefined;
     const save = function* (this: SetAside): Task<void> {
       if (this.#includes(group) && files.awaitsBase(group))
-        yield* files.saveBase(group, groups.directoryOf(group), how);
+        yield* files.saveBase(group, groups.directoryOf(group), how, signal);
     };
     if (files.awaitsBase(group)) yield* this.#turns.pass(save.bind(this));
   }
@@ -69,7 +71,7 @@ export class SetAside {
     return new Promise((resolve, reject) => {
       scope.onStop(() => {
         cancellation.cancelled = true;
-        reject(scope.signal.reason);
+        reject(scope.signal.reason as Error);
       });
       runTask(this.#turns.pass(task), cancellation, ({ error }) => {
         if (error === null) resolve();
@@ -82,10 +84,11 @@ export class SetAside {
   *#saveLog(row: PinnedRow): Task<void> {
     const { files, groups } = this.#storage;
     const { id } = row;
-    const after = groups.checkpointOf(id);
     // A log that was reset for a snapshot has less than the one that was saved before.
     const isSaved = this.#includes(id) && files.awaitsBase(id) && !groups.hasLog(id);
-    if (this.has(id) || isSaved || (after === 0 && !groups.hasLog(id))) return;
+    const isEmpty = groups.checkpointOf(id) === 0 && !groups.hasLog(id);
+    if (this.has(id) || isSaved || isEmpty) return;
+    const after = groups.firstNeededOf(id);
     const anchor = this.#anchor !== null && files.rows.has(this.#anchor) ? this.#anchor : id;
     try {
       yield* files.saveLog({ ...row, anchor }, blocksOfLog(groups.entriesOf(id, after), after));

@@ -20,7 +20,7 @@ import { type Demand, VolumePin } from './volume-pin.ts';
 
 const LOOK_MS = 200;
 
-/** Owns what the node pins: a `VolumePin` for each volume, and the old groups of other databases. */
+/** Owns what the node pins: a `VolumePin` for each volume, and old groups of other databases. */
 export class PinUpkeep {
   readonly room: RoomWatch;
   /** The groups whose logs must not grow, because their checkpoints are put off on a full disk. */
@@ -115,7 +115,7 @@ export class PinUpkeep {
     for (const pin of this.#unsettled) pin.demands.delete(group);
   }
 
-  /** Deletes what is kept for the volume or database of a group. That is a problem until it ends. */
+  /** Deletes what is kept for the volume or database of a group, and reports that problem. */
   async giveUp(record: DatabaseRecord): Promise<void> {
     const { files, scope, logger } = this.#parts;
     const pin = this.pinOf(record);
@@ -229,7 +229,7 @@ export class PinUpkeep {
     const { agent, files } = this.#parts;
     if (files.rows.size + files.notes.size > 0 && this.isRecovering) return;
     for (const pin of this.#unsettled) {
-      if ((!this.#isAlone && pin.metadata !== undefined) || pin.frozen.size > 0) continue;
+      if ((!this.#isAlone && pin.metadata !== undefined) || pin.hasFrozen) continue;
       this.#volumes.delete(pin.volume);
       this.#unsettled.delete(pin);
       await pin.setAside.release();
@@ -255,7 +255,12 @@ export class PinUpkeep {
     if (record.placement !== null && !mayHave(record.placement).includes(node.incarnation))
       return false;
     const path = `${groups.directoryOf(record.id)}/main.state`;
-    return !disk.exists(path) || checkpointIn(disk, path).index < record.begins;
+    try {
+      return !disk.exists(path) || checkpointIn(disk, path).index < record.begins;
+    } catch (error) {
+      // While the file cannot be read, the old state stays.
+      return this.#parts.scope.expect(error, isOperational);
+    }
   }
 
   #livingOf(lineage: GroupId, { databases }: Catalog): DatabaseRecord | undefined {
@@ -273,13 +278,17 @@ export class PinUpkeep {
     }
     const records = this.room.stuck.flatMap((group) => this.#inTheWayOf(group));
     for (const subject of new Set(records.map((one) => volumeOf(one) ?? String(one.name)))) {
-      const message = `This node stays behind with its last consistent state of ${subject}, because its disk has no room for a newer one beside it`;
+      const message =
+        `This node stays behind with its last consistent state of ${subject}, ` +
+        'because its disk has no room for a newer one beside it';
       yield { kind: 'behind-for-room', subject, message };
     }
   }
 }
 
 function lostState(kind: 'volume' | 'database', subject: string): ProblemReport {
-  const message = `This node has given up its last consistent state of the ${kind} ${subject}, for lack of disk space`;
+  const message =
+    `This node has given up its last consistent state of the ${kind} ${subject}, ` +
+    'for lack of disk space';
   return { kind: 'consistent-state-lost', subject, message };
 }

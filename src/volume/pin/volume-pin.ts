@@ -6,12 +6,14 @@
  * - While groups are set aside, the pin stays. It moves after their release is durable.
  */
 
+import { assert } from '../../base/pure/assert.ts';
+import { CleanupStack } from '../../base/pure/cleanup-stack.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { RetryPauses } from '../../base/pure/polling.ts';
 import { isOperational } from '../../base/system/failures.ts';
 import { Serial } from '../../base/system/serial.ts';
 import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
-import type { DatabaseRecord } from '../../cluster/catalog/records.ts';
+import type { Catalog, DatabaseRecord } from '../../cluster/catalog/records.ts';
 import { type Parts, STEP_MS } from '../../cluster/control/parts.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import type { DatabaseToken } from '../core/protocol.ts';
@@ -46,15 +48,17 @@ interface Sample {
 /** The groups of a sample, each with its position. */
 type Placed = Map<GroupId, { readonly index: Index; readonly holding: Holding }>;
 
+type FileRecords = ReadonlyMap<DatabaseToken, DatabaseRecord>;
+
 /** Proves states of a volume, and says which steps they allow. */
 export class VolumePin {
   readonly volume: string;
   readonly setAside: SetAside;
-  /** The groups whose files are being set aside, or replaced after that. */
-  readonly frozen: Set<GroupId> = new Set();
   /** The steps that were put off, by their groups. */
   readonly demands: Map<GroupId, Demand> = new Map();
   readonly #parts: Parts & PinStorage;
+  /** The groups whose files are being set aside, or replaced after that. */
+  readonly #frozen = new Set<GroupId>();
   readonly #steps = new Serial();
   readonly #catchUpPauses = new RetryPauses(CATCH_UP_PAUSES);
   #proven: { readonly number: number; readonly groups: Placed } | null = null;
@@ -66,6 +70,7 @@ export class VolumePin {
   /** The last positions that were read, and since when the metadata has had them. */
   #read: { readonly key: string; readonly positions: Sample['positions'] } | null = null;
   #catchUpAt = Infinity;
+  #files: { readonly of: Catalog['volumes']; readonly records: FileRecords } | null = null;
 
   constructor(parts: Parts & PinStorage, volume: string, setAside: SetAside) {
     this.#parts = parts;
@@ -109,15 +114,30 @@ export class VolumePin {
     return this.#place(this.#awaited).get(group)?.holding === 'awaited';
   }
 
-  /** Call it when a group has been set aside or replaced. Only a later sample counts then. */
-  restart(): void {
-    this.#awaited = null;
+  get hasFrozen(): boolean {
+    return this.#frozen.size > 0;
   }
 
-  /** Like `restart`, if the pinned state may be gone. */
+  isFrozen(group: GroupId): boolean {
+    return this.#frozen.has(group);
+  }
+
+  /** Keeps the pin where it is until the result is disposed. Only a later sample counts then. */
+  freeze(group: GroupId): Disposable {
+    assert(!this.#frozen.has(group), () => `Group ${group} is frozen already`);
+    this.#frozen.add(group);
+    const thaw = new CleanupStack();
+    thaw.defer(() => {
+      this.#frozen.delete(group);
+      this.#awaited = null;
+    });
+    return thaw;
+  }
+
+  /** Call it when the pinned state may be gone. */
   forget(): void {
     this.#proven = null;
-    this.restart();
+    this.#awaited = null;
   }
 
   /** Allows all steps, until the node has caught up. */
@@ -172,11 +192,19 @@ export class VolumePin {
     if (state === null || metadata?.id !== state.group || this.isSettled) return;
     if (this.#sample() === null || this.#read !== read) return;
     await this.setAside.run(() => files.saveNote(metadata.lineage, { kind: 'state', ...state }));
-    this.restart();
+    this.#awaited = null;
   }
 
   #recordsWith(metadata: DatabaseRecord): DatabaseRecord[] {
-    return [metadata, ...recordsOf(this.#parts.agent.catalog, this.volume).values()];
+    return [metadata, ...this.#fileRecords.values()];
+  }
+
+  /** Listing them walks the databases of all volumes, so the list is kept. */
+  get #fileRecords(): FileRecords {
+    const { catalog } = this.#parts.agent;
+    if (this.#files?.of !== catalog.volumes)
+      this.#files = { of: catalog.volumes, records: recordsOf(catalog, this.volume) };
+    return this.#files.records;
   }
 
   async #advance(): Promise<void> {
@@ -199,7 +227,7 @@ export class VolumePin {
 
   /** Returns the awaited sample if the node has all of it. Takes a new one if that is no use. */
   #provenSample(): Sample | null {
-    if (this.frozen.size > 0 || this.#givenUp?.hasCaughtUp === false) return null;
+    if (this.hasFrozen || this.#givenUp?.hasCaughtUp === false) return null;
     if (this.#awaited === null || this.#holdingOf(this.#awaited) === 'gone')
       this.#awaited = this.#sample();
     if (this.#awaited === null) return null;
@@ -252,8 +280,8 @@ export class VolumePin {
 
   /** Leaves out the databases that the catalog no longer has. */
   #place({ group, index: metadataIndex, positions }: Sample): Placed {
-    const { agent, groups } = this.#parts;
-    const records = recordsOf(agent.catalog, this.volume);
+    const { groups } = this.#parts;
+    const records = this.#fileRecords;
     const placed: Placed = new Map();
     const add = (record: DatabaseRecord | undefined, index: Index): void => {
       if (record !== undefined)

@@ -94,9 +94,7 @@ export class Group {
       transport: ports.transport,
       isStuck: ports.isStuck,
       handoff: this.replica.isChain ? null : handoffOf(ports, group),
-      onUnusable: (error: QuorliteError) => {
-        events.fatal(error);
-      },
+      onUnusable: (error: QuorliteError) => events.fatal(error),
     });
     ports.calls.handle(group, TOPIC.ping, (_from, _body, answer) => {
       answer(null, encodePong(replica.applied));

@@ -1,4 +1,3 @@
-import { messageOf } from '../../../base/pure/errors.ts';
 import { isOperational } from '../../../base/system/failures.ts';
 import type { Scope } from '../../../base/system/scope.ts';
 import type { SnapshotAnswer } from './snapshot-wire.ts';
@@ -9,7 +8,7 @@ export type AnswerPiece = (answer: SnapshotAnswer) => void;
 /** What follows a fetch. Either one must answer in the end. */
 export interface AfterFetch {
   readonly install: (answer: AnswerPiece) => void;
-  readonly refuse: (reason: string, answer: AnswerPiece) => void;
+  readonly refuse: (cause: unknown, answer: AnswerPiece) => void;
 }
 
 /** The sender's last chunk waits this long. The sender then asks again and again. */
@@ -52,7 +51,7 @@ export class EntryBlobFetch {
       };
       scope.onStop(resolve);
       if (fetched.status === 'fulfilled') after.install(end);
-      else after.refuse(messageOf(fetched.reason), end);
+      else after.refuse(fetched.reason, end);
     });
   }
 }

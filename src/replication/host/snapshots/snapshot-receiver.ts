@@ -91,8 +91,7 @@ export class SnapshotReceiver {
       if (this.#witness === null || this.#witness.takesContent(piece)) this.#take(piece, answer);
       else this.#skipTo(piece, this.#witness, answer);
     } catch (cause) {
-      if (hasCode(cause, 'disk-full')) this.#port.onNoRoom();
-      answer({ kind: 'refused', reason: messageOf(cause) });
+      this.#fail(cause, answer);
     }
   }
 
@@ -156,7 +155,7 @@ export class SnapshotReceiver {
     this.#finishing = true;
     this.#store.accept(partial, (error, snapshot) => {
       if (snapshot !== null) this.#complete(snapshot.path, mark, answer);
-      else this.#refuse(error?.message ?? 'the snapshot could not be stored', answer);
+      else this.#fail(error ?? 'the snapshot could not be stored', answer);
     });
   }
 
@@ -164,15 +163,20 @@ export class SnapshotReceiver {
   #complete(path: string, mark: SnapshotMark, answer: AnswerPiece): void {
     const fetching = this.#port.fetchEntryBlobs(path);
     if (fetching === null) return this.#install(path, mark, answer);
-    const refuse = (reason: string, end: AnswerPiece): void => {
+    const refuse = (cause: unknown, end: AnswerPiece): void => {
       this.#port.discard();
-      this.#refuse(reason, end);
+      this.#fail(cause, end);
     };
     const install = (end: AnswerPiece): void => {
       if (mark.index >= this.#port.applied()) this.#install(path, mark, end);
       else refuse(PASSED, end);
     };
     this.#scope.spawn(this.#fetch.run(fetching, { install, refuse }, answer));
+  }
+
+  #fail(cause: unknown, answer: AnswerPiece): void {
+    if (hasCode(cause, 'disk-full')) this.#port.onNoRoom();
+    this.#refuse(messageOf(cause), answer);
   }
 
   #refuse(reason: string, answer: (answer: SnapshotAnswer) => void): void {
@@ -185,8 +189,11 @@ export class SnapshotReceiver {
     const keeping = this.#port.keepOldState();
     if (keeping === null) return this.#replace(path, mark, answer);
     const onKept = (kept: Disposable): void => {
+      // A database that closes during the installation never answers.
+      const installing = this.#scope.child();
+      installing.onStop(() => kept[Symbol.dispose]());
       const end: AnswerPiece = (said) => {
-        kept[Symbol.dispose]();
+        installing.stop();
         answer(said);
       };
       if (this.#scope.isStopped) this.#refuse('the database was closed', end);
