@@ -276,7 +276,7 @@ export class Archiver {
       cluster,
       isLeading,
       onLoss,
-      compare: (manifest, notes) => setBack.compare(manifest, notes, shared.sources),
+      compare: (reader, notes) => setBack.compare(reader, notes, shared.sources),
     });
     const owner = log.manifest.cluster;
     if (owner !== null && owner !== cluster) node.host.identity.onTakeover();

@@ -218,7 +218,8 @@ export class ClusterRestore {
     if (names.length === 0) logger.warn?.('The archive is empty, so the cluster starts empty');
     if (this.#source.moment.clockMs < Infinity)
       logger.warn?.(
-        'The data is of the given time, but the users and settings are the newest ones',
+        'The data is of the given time, but the users and settings are the newest ones. ' +
+          'For an older version of the application, use quorlite app start --allow-older',
       );
     await agent.catchUp(STEP_MS);
   }

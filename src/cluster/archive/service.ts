@@ -156,10 +156,14 @@ export class ArchiveService {
   }
 
   /** A takeover that waits is waited for, because a short-lived node may have the only disk. */
-  async #awaitLastUpload({ parts: { clock }, ended }: Running): Promise<void> {
+  async #awaitLastUpload({ parts: { clock, logger }, ended }: Running): Promise<void> {
     await within(clock, LAST_UPLOAD_MS, ended);
     const leftMs = (this.#takeover.endsAt ?? -Infinity) + LAST_UPLOAD_MS - clock.now();
-    if (leftMs > 0) await within(clock, leftMs, ended);
+    if (leftMs <= 0) return;
+    logger.warn?.('The stop waits until the archive is taken over', {
+      atMostMs: Math.ceil(leftMs),
+    });
+    await within(clock, leftMs, ended);
   }
 }
 

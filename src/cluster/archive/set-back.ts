@@ -11,12 +11,12 @@
  */
 
 import { must } from '../../base/pure/assert.ts';
+import type { Timer } from '../../base/pure/clock.ts';
 import { hasCode, type QuorliteError } from '../../base/pure/errors.ts';
 import type { ClusterId, NodeId } from '../../base/pure/ids.ts';
 import { problemsOf } from '../../base/pure/problems/list.ts';
 import type { ProblemReport } from '../../base/pure/problems/problem.ts';
 import { isOperational } from '../../base/system/failures.ts';
-import { within } from '../../base/system/waiting.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
 import { barred } from '../../database/requests/write-barrier.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
@@ -26,6 +26,7 @@ import { type Parts, STEP_MS } from '../control/parts.ts';
 import { Peers } from '../control/peers.ts';
 import { compareCatalog, compareLogs, openEndsIn, urgencyOf } from './ahead.ts';
 import type { Manifest } from './manifest.ts';
+import type { Reader } from './reader.ts';
 import { ArchiveAhead, type Sources } from './sources.ts';
 
 /** After a start, writes wait at most this long for the comparison. */
@@ -43,8 +44,9 @@ export class SetBackWatch {
   readonly #parts: Parts;
   readonly #place: string;
   readonly #peers: Peers<null>;
-  readonly #released = Promise.withResolvers<void>();
-  #wait: 'not begun' | 'begun' | 'over' = 'not begun';
+  #released = Promise.withResolvers<void>();
+  #wait: 'not begun' | 'begun' | 'expired' | 'over' = 'not begun';
+  #timer: Timer | null = null;
   /** Whether a writer has found, since the cluster started, that the archive is not ahead. */
   #isCompared = false;
   /** What this node has found, until its catalog has it. */
@@ -63,7 +65,7 @@ export class SetBackWatch {
 
   /** Whether a write would have to wait. */
   get isAwaited(): boolean {
-    return this.#wait !== 'over';
+    return this.#wait === 'not begun' || this.#wait === 'begun';
   }
 
   /** Guards the node's writes from now on. Resolves when the cluster counts as compared. */
@@ -72,10 +74,14 @@ export class SetBackWatch {
     node.writeBarrier.delay = () => (this.isAwaited ? this.#beginWait() : null);
     node.writeBarrier.refusal = () => this.#refusal();
     scope.onStop(problemsOf(logger).watch(() => this.#problems()));
+    let hasHadLeader = catalog.leader() !== null;
     while (!scope.isStopped && !this.#isCompared) {
-      const leader = catalog.leader()?.id ?? node.id;
-      if (leader !== node.id) await this.#ask(leader).catch(scope.tolerate(isOperational));
-      await scope.sleep(this.isAwaited ? LOOK_MS.waiting : LOOK_MS.later);
+      const leader = catalog.leader()?.id ?? null;
+      if (leader !== null && !hasHadLeader) this.#waitAnew();
+      hasHadLeader ||= leader !== null;
+      if (leader !== null && leader !== node.id)
+        await this.#ask(leader).catch(scope.tolerate(isOperational));
+      await scope.sleep(this.isAwaited || !hasHadLeader ? LOOK_MS.waiting : LOOK_MS.later);
     }
   }
 
@@ -84,9 +90,13 @@ export class SetBackWatch {
    *
    * @throws {ArchiveAhead}
    */
-  async compare(manifest: Manifest, notes: Notes, sources: Sources): Promise<void> {
+  async compare({ manifest, damage }: Reader, notes: Notes, sources: Sources): Promise<void> {
     const { agent, table } = this.#parts;
     const isOwn = manifest.cluster === this.#cluster;
+    const known = this.#ahead;
+    // An archive that is not mounted, or is damaged, does not show that the difference has ended.
+    if (known !== null && (!isOwn || damage !== null))
+      throw new ArchiveAhead(known.what, known.group);
     if (isOwn) compareCatalog(manifest, { catalog: agent.catalog, notes });
     const isWhole = !isOwn || (await this.#compareLogs(manifest, sources));
     this.#unnoted = null;
@@ -162,17 +172,27 @@ export class SetBackWatch {
   }
 
   #beginWait(): Promise<void> {
-    const { clock, scope } = this.#parts;
-    const { promise } = this.#released;
+    const { scope } = this.#parts;
     if (this.#wait === 'not begun') {
       this.#wait = 'begun';
-      scope.spawn(within(clock, WAIT_MS, promise).then(() => this.#release()));
+      this.#timer = scope.after(WAIT_MS, () => this.#release('expired'));
     }
-    return promise;
+    return this.#released.promise;
   }
 
-  #release(): void {
-    this.#wait = 'over';
+  /** Nobody can compare before there is a leader, so the time until then does not count. */
+  #waitAnew(): void {
+    if (this.#wait === 'over') return;
+    const hasWaiters = this.#wait === 'begun';
+    this.#timer?.cancel();
+    if (this.#wait === 'expired') this.#released = Promise.withResolvers();
+    this.#wait = 'not begun';
+    if (hasWaiters) void this.#beginWait();
+  }
+
+  #release(wait: 'expired' | 'over' = 'over'): void {
+    this.#timer?.cancel();
+    this.#wait = wait;
     this.#released.resolve();
   }
 

@@ -17,7 +17,6 @@ import { type Parts, STEP_MS } from '../control/parts.ts';
 import { type Access, EncryptedStore, NUMBER_MAX, numbered, numberOf } from './encrypted-store.ts';
 import { idOf, isAlteredKeys, type Keys, nextKeys, openKeys } from './keys.ts';
 import { LogWriter, Outdated } from './log-writer.ts';
-import type { Manifest } from './manifest.ts';
 import type { Compress } from './objects.ts';
 import { checkOwner, originOf } from './owner.ts';
 import { Reader } from './reader.ts';
@@ -41,7 +40,7 @@ export interface TakeOver extends Access {
   readonly onLoss: (reason: string) => void;
   readonly takeover: TakeoverNotice;
   /** Rejects if the archive has something that the cluster lacks. */
-  readonly compare: (manifest: Manifest, notes: Notes) => Promise<void>;
+  readonly compare: (reader: Reader, notes: Notes) => Promise<void>;
 }
 
 /** Reads the archive, and repairs its log. @throws {QuorliteError} `wrong-cluster` if not ours */
@@ -60,13 +59,13 @@ export async function takeOver(parts: Parts, options: TakeOver): Promise<LogWrit
   const claimant = { ...own, cluster, isKnown, notes: claim.notes };
   takeover.onRead(reader, claimant, options.store.place);
   checkOwner(reader, claimant);
+  await options.compare(reader, claim.notes);
   if (originOf(reader.manifest, claimant) === 'silent' && !takeover.hasExpired(readAt)) {
     await takeover.give(parts, reader);
     if (!options.isLeading() || parts.scope.isStopped)
       throw new Outdated('moved', 'this node no longer leads');
     return await takeOver(parts, options);
   }
-  await options.compare(reader.manifest, claim.notes);
   const isConditional = await obeysConditions(plain);
   const reserved = Number(claim.notes.reserved ?? 0);
   const isInUse = reserved > reader.manifest.number;
