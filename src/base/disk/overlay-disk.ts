@@ -33,6 +33,8 @@ export class OverlayDisk implements Disk, Disposable {
   readonly #spool: Spool;
   /** The paths that were opened or changed. Null stands for a removed one. */
   readonly #paths = new Map<string, OverlayFile | 'directory' | null>();
+  /** Those paths, by their directories. */
+  readonly #children = new Map<string, Set<string>>();
   /** The blocks in memory, oldest first. */
   readonly #inMemory = new Map<Uint8Array, readonly [OverlayFile, number]>();
 
@@ -73,10 +75,9 @@ export class OverlayDisk implements Disk, Disposable {
   list(directory: string): string[] {
     const isMade = this.#paths.get(directory) === 'directory';
     const names = new Set(isMade ? [] : this.#base.list(directory));
-    for (const [path, known] of this.#paths) {
-      if (parentOf(path) !== directory) continue;
+    for (const path of this.#children.get(directory) ?? []) {
       const name = path.slice(directory.length + 1);
-      if (known === null) names.delete(name);
+      if (this.#paths.get(path) === null) names.delete(name);
       else names.add(name);
     }
     return [...names].sort();
@@ -85,7 +86,7 @@ export class OverlayDisk implements Disk, Disposable {
   makeDirectory(path: string): void {
     if (this.exists(path)) return;
     this.makeDirectory(parentOf(path));
-    this.#paths.set(path, 'directory');
+    this.#set(path, 'directory');
   }
 
   readAll(path: string): Uint8Array {
@@ -112,7 +113,7 @@ export class OverlayDisk implements Disk, Disposable {
   remove(path: string): void {
     if (!this.exists(path)) throw new QuorliteError('disk', `Cannot remove ${path}: it is missing`);
     const known = this.#paths.get(path) ?? null;
-    this.#paths.set(path, null);
+    this.#set(path, null);
     if (known === null || known === 'directory') return;
     known.names--;
     this.#freeIfUnused(known);
@@ -132,9 +133,15 @@ export class OverlayDisk implements Disk, Disposable {
     this.#spool[Symbol.dispose]();
   }
 
+  #set(path: string, known: OverlayFile | 'directory' | null): void {
+    const siblings = this.#children.get(parentOf(path)) ?? new Set();
+    this.#children.set(parentOf(path), siblings.add(path));
+    this.#paths.set(path, known);
+  }
+
   #fileAt(path: string): OverlayFile {
     if (!this.#paths.has(path) && this.#base.exists(path))
-      this.#paths.set(path, { ...newFile(path, fileBytes(this.#base, path)), names: 1 });
+      this.#set(path, { ...newFile(path, fileBytes(this.#base, path)), names: 1 });
     const known = this.#paths.get(path) ?? null;
     if (known !== null && known !== 'directory') return known;
     throw new QuorliteError('disk', `Cannot open ${path}: there is no such file`);
@@ -143,7 +150,7 @@ export class OverlayDisk implements Disk, Disposable {
   #addName(path: string, file: OverlayFile): void {
     if (this.exists(path)) throw new QuorliteError('disk', `Cannot create ${path}: it exists`);
     file.names++;
-    this.#paths.set(path, file);
+    this.#set(path, file);
   }
 
   #write(opened: OpenedFile, bytes: Uint8Array, position: number): void {

@@ -72,12 +72,14 @@ neither to the archive nor to the automatic backups of the original. Do this onl
 
 `;
   }
-  const sources = `${state}\n\n${sourceLines(found).join('\n')}${archiveText(archive)}\n\n${planText(found)}\n\n`;
+  const compared = sourceLines(found).join('\n') + archiveText(archive);
+  const sources = `${state}\n\n${compared}\n\n${planText(found)}\n\n`;
   if (decision.kind === 'refuse') return sources;
+  const fate = `\nThe other nodes (${others}) stop when they meet it, and keep their data.`;
   return `${sources}${lossLines(found, decision.archive).join('\n')}
 
-Do this only when a majority of the nodes is lost for good. The new cluster is node ${id} alone.
-The other nodes (${others || 'none'}) stop when they meet it, and keep their data.
+Do this only when a majority of the nodes is lost for good, or their disks were set back.
+The new cluster is node ${id} alone.${others === '' ? '' : fate}
 
 `;
 }

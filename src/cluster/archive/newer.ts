@@ -5,23 +5,16 @@ import type { GroupId } from '../../base/pure/ids.ts';
 import { timeText } from '../../database/history/moment.ts';
 import { metadataVolumeOf } from '../../sqlite/request/database-settings.ts';
 import type { LostSince } from '../catalog/lost-periods.ts';
-import { hashOfUsers, type Survived, type SurvivedLog } from '../catalog/survived.ts';
+import {
+  hashOfUsers,
+  type NewerInArchive,
+  type Survived,
+  type SurvivedLog,
+} from '../catalog/survived.ts';
 import { volumeOf } from '../catalog/volume-rules.ts';
 import type { SurvivingCatalog } from '../databases/surviving-data.ts';
 import { catalogOrderOf } from './catalog-order.ts';
 import { type Archived, type End, groupOf, keyOf, lastWritten, type Manifest } from './manifest.ts';
-
-/** A change that only the archive has. */
-export interface NewerInArchive {
-  readonly kind: 'writes' | 'drop' | 'name' | 'users';
-  /** The name of a database in the archive, or `(users)`. A volume has the name of its folder. */
-  readonly name: string;
-  readonly volume: string | null;
-  /** The first group of the database, or 0 for the users. */
-  readonly lineage: GroupId;
-  /** The time up to which the archive has changes. */
-  readonly timeMs: number;
-}
 
 /** A group that the survivor's cluster has archived. */
 export type ArchivedGroup = Archived & { readonly id: GroupId };

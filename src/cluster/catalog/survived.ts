@@ -33,6 +33,18 @@ export interface SurvivedLog {
  */
 export type ArchiveUse = 'required' | 'optional' | 'too late' | 'given up';
 
+/** A change that only the archive has. */
+export interface NewerInArchive {
+  readonly kind: 'writes' | 'drop' | 'name' | 'users';
+  /** The name of a database in the archive, or `(users)`. A volume has the name of its folder. */
+  readonly name: string;
+  readonly volume: string | null;
+  /** The first group of the database, or 0 for the users. */
+  readonly lineage: GroupId;
+  /** The time up to which the archive has changes. */
+  readonly timeMs: number;
+}
+
 /** The data of a survivor. */
 export interface Survived {
   /** The cluster that last wrote the archive, as far as the survivor knows. */

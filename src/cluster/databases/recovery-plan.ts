@@ -6,7 +6,7 @@
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
-import type { NewerInArchive } from '../archive/newer.ts';
+import type { NewerInArchive } from '../catalog/survived.ts';
 
 /** A volume or a database. A volume has the lineage of its metadata database. */
 export interface Subject {
@@ -67,7 +67,7 @@ export type Side = 'node' | 'archive';
 
 /** A subject of which the archive has something that the node's state lacks. */
 export interface ArchiveChoice extends Subject {
-  /** It differs from `lineage` if both sides have made a volume of the same name. */
+  /** It differs from `lineage` if both sides have given the same name to something new. */
   readonly archivedLineage: GroupId;
   readonly change: 'writes' | 'drop';
   /** The archive's state, or the time of its drop. */
@@ -77,7 +77,7 @@ export interface ArchiveChoice extends Subject {
   readonly warning: string | null;
   /** Whether the node has entries that the cluster has never committed. */
   readonly hasUncommitted: boolean;
-  /** Set if neither side is known to follow the other. The past that is not taken gets this name. */
+  /** Set if neither side is known to follow the other. The past not taken gets this name. */
   readonly otherPast: string | null;
   readonly source: Side | 'undecided';
 }
@@ -112,6 +112,11 @@ export interface RecoveryPlan {
 
 /** No choice was made. */
 export const NO_PREFERENCE: Preference = { all: null, byName: [] };
+
+/** Whether the first start cannot do without the archive. */
+export function needsArchive({ newer, choices }: Comparison): boolean {
+  return newer.length + choices.length > 0;
+}
 
 /** Returns the consistent state of a subject, or null. */
 export function stateIn(own: OwnSubject | undefined): ConsistentState | null {

@@ -12,7 +12,7 @@ import { removeFlatFolder } from '../../base/disk/copy-file.ts';
 import type { Disk } from '../../base/disk/disk.ts';
 import { replaceFile } from '../../base/disk/replace-file.ts';
 import { decodeText, encodeText } from '../../base/pure/bytes.ts';
-import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { hasCode, messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
 import type { Random } from '../../base/pure/prng.ts';
 import { isOperational } from '../../base/system/failures.ts';
@@ -174,7 +174,12 @@ export function endRecovery({ node }: Parts): void {
 
 /** Deletes the files that an ended or aborted recovery has left. The directory must be locked. */
 export function removeLeftoversOfRecovery(disk: Disk, directory: string): void {
-  removeFlatFolder(disk, scratchPathIn(directory));
+  try {
+    removeFlatFolder(disk, scratchPathIn(directory));
+  } catch (error) {
+    // A killed command may have left files of root. They only take space.
+    if (!hasCode(error, 'disk')) throw error;
+  }
   if (!disk.exists(recoveryPathIn(directory))) removeFlatFolder(disk, copiesPathIn(directory));
 }
 

@@ -47,7 +47,7 @@ export function blobsPathOf(dataPath: string): string {
   return `${dataPath}/blobs`;
 }
 
-/** Returns the name of a volume's folder of blobs. A file system may take two names for the same. */
+/** Returns the name of a volume's folder of blobs. A file system may confuse the volumes' own. */
 export function blobKeyOf(volume: string): string {
   return hash('sha256', volume).slice(0, 32);
 }

@@ -8,13 +8,12 @@ import {
   type ComparedNode,
   type HasState,
   laterCatalogOf,
-  type NewerInArchive,
   newerInArchive,
 } from '../../cluster/archive/newer.ts';
 import { damageOf } from '../../cluster/archive/reader.ts';
 import type { ArchiveSource } from '../../cluster/archive/restore.ts';
 import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
-import type { Survived } from '../../cluster/catalog/survived.ts';
+import type { NewerInArchive, Survived } from '../../cluster/catalog/survived.ts';
 import {
   type ArchiveChoice,
   type Comparison,
@@ -32,7 +31,7 @@ import { VOLUME_NAME_LENGTH_MAX } from '../../volume/core/volume-name.ts';
 import { type ArchivedMoment, momentFromArchive } from '../../volume/past/from-archive.ts';
 import type { FileState } from '../../volume/past/moment.ts';
 import { settingsToTake } from './archived-catalog.ts';
-import { type Pasts, pastsOf } from './pasts.ts';
+import { hasGoneOn, type Pasts, pastsOf } from './pasts.ts';
 
 /** What is compared. */
 export interface Sides {
@@ -46,6 +45,8 @@ export interface Sides {
 
 /** What the archive has of a subject. */
 interface Offer extends Pick<ArchiveChoice, 'change' | 'clockMs' | 'states' | 'warning'> {
+  /** Whether the archive has something that the node's logs lack. */
+  readonly isNewer: boolean;
   /** Whether it follows the node's state, given that both are of one past. */
   follows(own: ConsistentState): boolean;
 }
@@ -95,14 +96,14 @@ class Comparer {
     const newer = newerInArchive(manifest, this.#node);
     const changes = newer.filter(({ kind }) => kind === 'writes' || kind === 'drop');
     const choices: ArchiveChoice[] = [];
-    const dropped = new Set(
-      changes.flatMap(({ kind, lineage }) => (kind === 'drop' ? lineage : [])),
+    // These give their names up in the archive. A volume is never renamed.
+    const moved = new Set(
+      newer.flatMap(({ kind, volume, lineage }) =>
+        kind === 'drop' || volume === null ? lineage : [],
+      ),
     );
     const isNamesake = (subject: Subject, one: OwnSubject): boolean =>
-      subject.kind === 'volume' &&
-      one.kind === 'volume' &&
-      one.name === subject.name &&
-      !dropped.has(one.lineage);
+      one.kind === subject.kind && one.name === subject.name && !moved.has(one.lineage);
     const add = async (subject: Subject, offer: Offer | null): Promise<void> => {
       const rival =
         own.get(subject.lineage) ?? own.values().find((one) => isNamesake(subject, one));
@@ -139,6 +140,7 @@ class Comparer {
     const { lineage } = rival ?? subject;
     const own = stateIn(rival);
     let pasts: Pasts = lineage === subject.lineage ? 'one' : 'two';
+    if (own !== null && offer.isNewer && hasGoneOn(this.#node.survived, own)) pasts = 'two';
     if (own !== null && pasts === 'one')
       pasts = await pastsOf(this.#sides.archive.reader, this.#node, own);
     const lineages = { lineage, archivedLineage: subject.lineage };
@@ -164,7 +166,14 @@ class Comparer {
 
   async #offerOf(subject: Subject, { kind, timeMs }: NewerInArchive): Promise<Offer | null> {
     if (kind === 'drop')
-      return { change: kind, clockMs: timeMs, states: [], warning: null, follows: () => true };
+      return {
+        change: kind,
+        clockMs: timeMs,
+        states: [],
+        warning: null,
+        isNewer: true,
+        follows: () => true,
+      };
     if (subject.kind === 'volume') return await this.#offerOfVolume(subject, true);
     const { archived, span, warning } = chooseByName(
       this.#sides.archive.reader,
@@ -173,7 +182,7 @@ class Comparer {
     );
     const state = { group: groupOf(archived.key), index: span.end.index };
     const follows = ({ states: [own] }: ConsistentState): boolean => isAfter(state, own);
-    return { change: 'writes', clockMs: timeMs, states: [state], warning, follows };
+    return { change: 'writes', clockMs: timeMs, states: [state], warning, isNewer: true, follows };
   }
 
   async #offerOfVolume(subject: Subject, hasWrites: boolean): Promise<Offer | null> {
@@ -205,7 +214,7 @@ class Comparer {
       return ownFiles.some((one) => hasLaterFile(files.get(String(one.token)), one));
     };
     const states = [root, ...files.values().map(groupStateOf)];
-    return { change: 'writes', clockMs, states, warning, follows };
+    return { change: 'writes', clockMs, states, warning, isNewer: hasWrites, follows };
   }
 
   #chooseCatalog(newer: readonly NewerInArchive[]): Comparison['catalog'] {

@@ -93,15 +93,15 @@ export async function keepOtherDatabase(
 export async function takeDatabases(parts: RecoveryParts, archive: ComparedArchive): Promise<void> {
   const { newer, choices, catalog } = archive.comparison;
   const records = byLineage(parts);
-  const chosen = new Map(choices.map((choice) => [choice.lineage, choice]));
+  const chosen = new Map(choices.map((choice) => [choice.archivedLineage, choice]));
   for (const { kind, lineage, volume, name: archivedName } of newer) {
     if (volume !== null || kind === 'drop' || kind === 'users') continue;
-    const own = parts.own.get(lineage);
-    const name = catalog === 'archive' ? archivedName : (own?.name ?? archivedName);
     const choice = chosen.get(lineage);
+    const own = parts.own.get(choice?.lineage ?? lineage);
+    const name = catalog === 'archive' ? archivedName : (own?.name ?? archivedName);
     if (isMadeAnew(parts, parts.agent.named.get(name)?.record)) continue;
     if (own === undefined && choice === undefined) continue;
-    await giveName(parts, name, records.get(lineage));
+    await giveName(parts, name, records.get(own?.lineage ?? lineage));
     if (choice?.source === 'archive') await takeArchived(parts, archive, { choice, own, name });
   }
 }

@@ -2,7 +2,11 @@
 
 import type { ClusterId, NodeId } from '../../base/pure/ids.ts';
 import type { ArchiveUse } from '../../cluster/catalog/survived.ts';
-import type { Comparison, Preference } from '../../cluster/databases/recovery-plan.ts';
+import {
+  type Comparison,
+  needsArchive,
+  type Preference,
+} from '../../cluster/databases/recovery-plan.ts';
 import type { NodeLogs } from '../../cluster/local/node-logs.ts';
 import { namesText } from '../../cluster/redundancy/advice.ts';
 import type { Member } from '../../replication/raft/config.ts';
@@ -74,7 +78,7 @@ export function decideRecovery(remains: Remains): RecoveryDecision {
     return refuse('the archive may have newer data. Make it readable, or add --accept-loss');
   const undecided = comparison && twoPastsText(comparison);
   if (undecided !== null) return refuse(undecided);
-  const isNeeded = comparison !== null && comparison.newer.length + comparison.choices.length > 0;
+  const isNeeded = comparison !== null && needsArchive(comparison);
   return { kind: 'recover', archive: isNeeded ? 'required' : earlier };
 }
 
@@ -85,7 +89,7 @@ export function twoPastsText({ choices, catalog }: Comparison): string | null {
   if (names.length === 0) return null;
   return (
     `this node and the archive may have two different pasts of ${namesText(names)}. ` +
-    'The one that you do not choose is kept under another name. ' +
+    'The data that you do not choose is kept under another name. ' +
     'Choose with --prefer node or --prefer archive'
   );
 }
@@ -168,9 +172,9 @@ function rivalText({ own, others, preference }: Remains): string | null {
   const [other] = ahead;
   if (other === undefined || preference.all !== null) return null;
   return (
-    `${other.id} has more of ${namesText(groupsAhead(other, own).map(nameOf))}, and this node has ` +
-    `more of ${namesText(groupsAhead(own, other).map(nameOf))}. On the node whose data you want, ` +
-    'run quorlite recover with --prefer node'
+    `${other.id} has more of ${namesText(groupsAhead(other, own).map(nameOf))}, ` +
+    `and this node has more of ${namesText(groupsAhead(own, other).map(nameOf))}. ` +
+    'On the node whose data you want, run quorlite recover with --prefer node'
   );
 }
 

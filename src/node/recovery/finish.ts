@@ -17,11 +17,12 @@ import { notedSurvived } from '../../cluster/catalog/survived.ts';
 import { skipLostTenures } from '../../cluster/catalog/tenures.ts';
 import { STEP_MS } from '../../cluster/control/parts.ts';
 import type { ClusterParts } from '../../cluster/databases/cluster-parts.ts';
-import type { Comparison } from '../../cluster/databases/recovery-plan.ts';
+import { type Comparison, needsArchive } from '../../cluster/databases/recovery-plan.ts';
 import { endRecovery, type Recovery, saveRecovery } from '../../cluster/databases/recovery.ts';
 import { makePages } from '../../cluster/history/local-history.ts';
 import { statesInHistory } from '../../database/history/log-blocks.ts';
 import { timeText } from '../../database/history/moment.ts';
+import { isLost } from '../../volume/past/lost-files.ts';
 import { takeCatalog } from './archived-catalog.ts';
 import { compareWithArchive } from './compare.ts';
 import {
@@ -133,12 +134,11 @@ function keepComparison(
   { comparison, survived }: ComparedArchive,
 ): void {
   const { disk, storage } = node.opened;
-  const isNeeded = comparison.newer.length + comparison.choices.length > 0;
   saveRecovery(disk, storage.directory.path, {
     ...recovery,
     isNoted: true,
     plan: { ...plan, comparison },
-    survived: isNeeded ? { ...survived, archive: 'required' } : survived,
+    survived: needsArchive(comparison) ? { ...survived, archive: 'required' } : survived,
   });
 }
 
@@ -163,7 +163,13 @@ async function takeFromArchive(parts: RecoveryParts, archive: ComparedArchive): 
     await (isDamage ? reportRestoreLoss : reportLoss)(parts, text);
   for (const { otherPast, ...choice } of choices) {
     const keep = choice.kind === 'volume' ? keepOtherVolume : keepOtherDatabase;
-    if (otherPast !== null) await keep(parts, archive, { ...choice, otherPast });
+    try {
+      if (otherPast !== null) await keep(parts, archive, { ...choice, otherPast });
+    } catch (error) {
+      if (!isLost(error)) throw error;
+      const loss = `The other past of the ${choice.kind} ${choice.name} cannot be kept`;
+      await reportLoss(parts, `${loss}, because ${messageOf(error)}`);
+    }
   }
   await noteMissedPeriods(parts, archive);
   const taken = choices.filter(({ source }) => source === 'archive');

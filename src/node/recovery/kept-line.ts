@@ -38,6 +38,7 @@ export class KeptLine {
   readonly #entries: readonly IndexRange[];
   #ranges: readonly IndexRange[] = [];
   #lastCommit: Index | null = null;
+  #isCondemned = false;
 
   constructor({ store, log, isLiving, ...source }: LineParts) {
     const withLog = (list: (group: number, after: Index) => Iterable<StoredBlock>) =>
@@ -54,8 +55,9 @@ export class KeptLine {
     this.isLiving = isLiving;
     this.checkpoint = checkpointOf(source.saved);
     this.#lastSavedCommit = stateOf(source.saved.mark).replies.lastIndex;
-    this.#entries = joinRanges(all.map(({ from, to }) => ({ from: from.index, to: to.index })));
-    this.last = this.#reachFrom(this.checkpoint.index);
+    this.#entries = rangesOf(all);
+    // After a power loss, the history may have entries that the group itself will not apply.
+    this.last = reachIn(isLiving ? rangesOf(log) : this.#entries, this.checkpoint.index);
     this.#source = { ...source, store: blocks, end: { index: this.last } };
   }
 
@@ -71,14 +73,19 @@ export class KeptLine {
   }
 
   async learn(): Promise<void> {
+    if (this.#isCondemned) return;
     const starts = await startsOf(this.#source);
-    this.#ranges = joinRanges(
-      starts.map(({ index }) => ({ from: index, to: this.#reachFrom(index) })),
-    );
+    const end = this.isLiving ? this.last : Infinity;
+    const ranges = starts.map(({ index }) => ({
+      from: index,
+      to: Math.min(end, reachIn(this.#entries, index)),
+    }));
+    this.#ranges = joinRanges(ranges.filter(({ from, to }) => from <= to));
   }
 
   /** Makes the search leave the line alone, after damage was found in it. */
   condemn(): void {
+    this.#isCondemned = true;
     this.#ranges = [];
   }
 
@@ -134,10 +141,6 @@ export class KeptLine {
     return this.#source.saved.pageCount * PAGE_BYTES;
   }
 
-  #reachFrom(index: Index): Index {
-    return this.#entries.find((range) => coversIndex([range], index))?.to ?? index;
-  }
-
   #findLastCommit(): Index {
     const { store, group } = this.#source;
     let lastCommit = this.#lastSavedCommit;
@@ -146,7 +149,7 @@ export class KeptLine {
     for (const stored of store.entries(group, read)) {
       const block = stored.from.index <= read && read < stored.to.index ? stored.read() : null;
       for (const { index, data } of block === null ? [] : entriesOf(block)) {
-        const entry = index > read ? decodeEntry(data) : null;
+        const entry = read < index && index <= this.last ? decodeEntry(data) : null;
         if (entry === null || entry === 'newer') continue;
         read = index;
         hasChanges = (hasChanges && !entry.begins) || entry.body.length > 0;
@@ -156,6 +159,15 @@ export class KeptLine {
     }
     return lastCommit;
   }
+}
+
+function rangesOf(blocks: readonly StoredBlock[]): IndexRange[] {
+  return joinRanges(blocks.map(({ from, to }) => ({ from: from.index, to: to.index })));
+}
+
+/** Returns the last state that follows `index` without a gap. */
+function reachIn(entries: readonly IndexRange[], index: Index): Index {
+  return entries.find((range) => coversIndex([range], index))?.to ?? index;
 }
 
 /** Converts the error of a damaged page. */

@@ -6,7 +6,6 @@
 import { checkFreeSpace } from '../../base/disk/free-space.ts';
 import { must } from '../../base/pure/assert.ts';
 import { CleanupStack } from '../../base/pure/cleanup-stack.ts';
-import { hasCode } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { DatabaseRecord } from '../../cluster/catalog/records.ts';
 import { volumeOf } from '../../cluster/catalog/volume-rules.ts';
@@ -19,6 +18,7 @@ import { settingsAnew } from '../../cluster/history/publish.ts';
 import { scratchPathIn } from '../../replication/host/survivor.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import { metadataVolumeOf } from '../../sqlite/request/database-settings.ts';
+import { isLost } from '../../volume/past/lost-files.ts';
 import type { KeptGroups, OpenedGroup } from './kept-groups.ts';
 import { copyPathIn, saveCopy } from './state-copies.ts';
 import { type FoundVolume, type LineState, VolumeSearch } from './volume-search.ts';
@@ -95,23 +95,24 @@ class SubjectFinder {
     metadata: DatabaseRecord,
     records: readonly DatabaseRecord[],
   ): Promise<OwnSubject['state']> {
+    if (this.#kept.survivor.found.leftOut?.has(metadata.id) === true)
+      return this.#lackOf(metadata, records);
     using stack = new CleanupStack();
     const groups: OpenedGroup[] = [];
     for (const record of records) groups.push(stack.use(await this.#kept.open(record)));
     const search = new VolumeSearch(this.#kept, metadata, groups);
-    const isLeftOut = this.#kept.survivor.found.leftOut?.has(metadata.id) === true;
     const isUnfinished = metadata.settings.attached?.unfinished === true;
-    const present = isLeftOut || isUnfinished ? null : await search.present();
+    const present = isUnfinished ? null : await search.present();
     if (present !== null && (this.#hasAll || this.#isUntouchedCopy(present)))
       return this.#stateOf(present);
     // A copy that meets damage takes its line out of the search.
-    for (
-      let found = await search.newest();
-      found !== null && !isLeftOut;
-      found = await search.newest()
-    )
+    for (let found = await search.newest(); found !== null; found = await search.newest())
       if (await this.#copyEarlier(found)) return this.#stateOf(found);
-    if (isUnfinished) return 'unfinished';
+    return this.#lackOf(metadata, records);
+  }
+
+  #lackOf(metadata: DatabaseRecord, records: readonly DatabaseRecord[]): OwnSubject['state'] {
+    if (metadata.settings.attached?.unfinished === true) return 'unfinished';
     const isDamaged = records.some((one) => one.endedMs === null && this.#kept.isUnusable(one));
     return isDamaged ? 'unusable' : 'not received';
   }
@@ -172,7 +173,7 @@ class SubjectFinder {
       await saveCopy({ disk, clock, path }, { pages, point });
       return point.clockMs;
     } catch (error) {
-      if (!hasCode(error, 'corrupt') && !hasCode(error, 'not-kept')) throw error;
+      if (!isLost(error)) throw error;
       line.condemn();
       return null;
     }

@@ -7,6 +7,7 @@ import { nullIf } from '../../base/system/failures.ts';
 import { type Archived, keyOf } from '../../cluster/archive/manifest.ts';
 import type { ComparedNode } from '../../cluster/archive/newer.ts';
 import type { Reader } from '../../cluster/archive/reader.ts';
+import type { Survived } from '../../cluster/catalog/survived.ts';
 import type { ConsistentState, LogPoint } from '../../cluster/databases/recovery-plan.ts';
 import { digestInBlock } from '../../database/history/log-blocks.ts';
 import { FIRST_DIGEST } from '../../database/state/entry.ts';
@@ -32,8 +33,17 @@ export async function pastsOf(
   if (archivedEnd.digest === end.digest || hasState(group, archivedEnd)) return 'one';
   const passes = (point: LogPoint): Promise<boolean | null> =>
     passesThrough(reader, { key, archived }, point).catch(nullIf('corrupt'));
-  if ((await passes(end)) === true) return 'one';
-  return committed.index < end.index && (await passes(committed)) === true ? 'uncommitted' : 'two';
+  const passesEnd = await passes(end);
+  if (passesEnd === true) return 'one';
+  // The logs must be seen to differ. A first start without history no longer has the node's.
+  const differs = archivedEnd.index < end.index ? hasState(group, end) : passesEnd === false;
+  if (!differs || committed.index >= end.index) return 'two';
+  return (await passes(committed)) === true ? 'uncommitted' : 'two';
+}
+
+/** Whether the node has gone on since an earlier recovery, which did without the archive. */
+export function hasGoneOn({ logs }: Survived, { states, end }: ConsistentState): boolean {
+  return end.index > (logs[states[0].group]?.index ?? Infinity);
 }
 
 async function passesThrough(

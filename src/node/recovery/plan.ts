@@ -4,14 +4,12 @@ import { must } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { lastWritten } from '../../cluster/archive/manifest.ts';
-import {
-  laterCatalogOf,
-  type NewerInArchive,
-  newerInArchive,
-} from '../../cluster/archive/newer.ts';
+import { laterCatalogOf, newerInArchive } from '../../cluster/archive/newer.ts';
 import type { Reader } from '../../cluster/archive/reader.ts';
-import type { ArchiveUse, Survived } from '../../cluster/catalog/survived.ts';
+import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
+import type { ArchiveUse, NewerInArchive, Survived } from '../../cluster/catalog/survived.ts';
 import {
+  type ArchiveChoice,
   type Comparison,
   NO_PREFERENCE,
   type OwnSubject,
@@ -57,7 +55,8 @@ export async function plannerFor(survivor: Survivor, request: PlanRequest): Prom
   const { makePages, hasState } = kept;
   // An interrupted recovery may have replaced databases, but has kept copies of their states.
   const own = unfinished?.plan?.own ?? (await findOwnSubjects(kept).catch(explainRoom));
-  const plan = { own, comparison: null, preference, keepsUnproven: acceptsLoss };
+  const comparison = acceptsLoss ? executedComparison(survivor) : null;
+  const plan = { own, comparison, preference, keepsUnproven: acceptsLoss };
   const survivedFor = (writer: string | null): Survived | null => {
     const survived = survivor.survivedFor(writer);
     return survived && withDigests(survived, kept);
@@ -77,10 +76,10 @@ export async function plannerFor(survivor: Survivor, request: PlanRequest): Prom
       };
     }
     const sides = { archive: { reader, makePages }, survived, found, own, hasState, preference };
-    const comparison = earlierComparison(survivor, reader) ?? (await compareWithArchive(sides));
-    return { plan: { ...plan, comparison }, survived, newer: comparison.newer };
+    const compared = earlierComparison(survivor, reader) ?? (await compareWithArchive(sides));
+    return { plan: { ...plan, comparison: compared }, survived, newer: compared.newer };
   };
-  const earlier = acceptsLoss ? null : (unfinished?.plan?.comparison ?? null);
+  const earlier = acceptsLoss ? comparison : (unfinished?.plan?.comparison ?? null);
   return {
     alone: { plan: { ...plan, comparison: earlier }, survived: survivedFor(null), newer: [] },
     withArchive,
@@ -121,6 +120,25 @@ function earlierComparison({ unfinished }: Survivor, { manifest }: Reader): Comp
   if (unfinished === null || comparison?.through !== lastWritten(manifest)) return null;
   const hasChoice = comparison.choices.some(({ otherPast }) => otherPast !== null);
   return hasChoice && !unfinished.isNoted ? null : comparison;
+}
+
+/** Returns what an interrupted first start has taken from the archive already, or null. */
+function executedComparison({ unfinished, found }: Survivor): Comparison | null {
+  const comparison = unfinished?.plan?.comparison ?? null;
+  if (unfinished === null || comparison === null) return null;
+  const living = [...found.catalog.databases.values()].filter(({ name }) => name !== null);
+  const madeAnew = new Set(
+    living.flatMap(({ id, name }) => (id > unfinished.newestId ? name : [])),
+  );
+  const lineages = new Set(living.map(({ lineage }) => lineage));
+  const isExecuted = ({ kind, name, lineage, change, source }: ArchiveChoice): boolean => {
+    if (source !== 'archive') return false;
+    if (change === 'drop') return !lineages.has(lineage);
+    return madeAnew.has(kind === 'volume' ? metadataDatabaseOf(name) : name);
+  };
+  const choices = comparison.choices.filter(isExecuted);
+  if (choices.length === 0) return null;
+  return { ...comparison, newer: [], catalog: 'node', choices, losses: [] };
 }
 
 /** The record of an earlier recovery describes the logs before their jumps, and stays as it is. */

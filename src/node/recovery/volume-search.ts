@@ -3,12 +3,11 @@
  * of its own, so a follower can have a commit and lack an earlier one, or the copy of a restore.
  *
  * A state of the metadata is consistent if the node has each SQLite file at exactly its stored
- * position, and each blob. The labelled commits extend it up to the first missing number. The search
- * goes back through the states of the metadata, and skips only those that lack the same things.
+ * position, and each blob. The labelled commits extend it up to the first missing number. The
+ * search goes back through the states of the metadata, and skips those that lack the same things.
  */
 
 import { must } from '../../base/pure/assert.ts';
-import { hasCode } from '../../base/pure/errors.ts';
 import type { DatabaseRecord } from '../../cluster/catalog/records.ts';
 import type { BlobId, BlobRef } from '../../database/blobs/format.ts';
 import { liveBlobsIn } from '../../database/blobs/rows.ts';
@@ -18,6 +17,7 @@ import type { DatabaseToken } from '../../volume/core/protocol.ts';
 import { latestCut } from '../../volume/past/cut.ts';
 import { isSkipped } from '../../volume/past/from-history.ts';
 import { lastIndexWhere } from '../../volume/past/index-search.ts';
+import { isLost } from '../../volume/past/lost-files.ts';
 import { filesIn } from '../../volume/past/metadata-files.ts';
 import { notedPositions, storedPositions, UNSTORED } from '../../volume/pin/proof.ts';
 import { KeptBlobs } from './kept-blobs.ts';
@@ -258,7 +258,7 @@ export class VolumeSearch {
     try {
       return await asCorrupt(read());
     } catch (error) {
-      if (!hasCode(error, 'corrupt') && !hasCode(error, 'not-kept')) throw error;
+      if (!isLost(error)) throw error;
       line.condemn();
       return null;
     }

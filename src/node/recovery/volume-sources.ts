@@ -1,14 +1,17 @@
 /** Gets the state of a volume that a plan names, from the node or from the archive. */
 
-import { parentOf } from '../../base/disk/replace-file.ts';
+import { parentOf, replaceFile } from '../../base/disk/replace-file.ts';
 import { must } from '../../base/pure/assert.ts';
+import { decodeText, encodeText } from '../../base/pure/bytes.ts';
 import { groupOf } from '../../cluster/archive/manifest.ts';
 import { damageOf } from '../../cluster/archive/reader.ts';
 import { salvage } from '../../cluster/archive/salvage.ts';
 import type { ConsistentState, OwnState } from '../../cluster/databases/recovery-plan.ts';
 import { makePages } from '../../cluster/history/local-history.ts';
+import { blobKeyOf } from '../../database/blobs/files.ts';
 import { liveBlobsIn } from '../../database/blobs/rows.ts';
 import type { PageFile } from '../../database/history/page-file.ts';
+import type { StatePlace } from '../../sqlite/pages/state-directory.ts';
 import type { DatabaseToken } from '../../volume/core/protocol.ts';
 import { type ArchivedMoment, choiceOf } from '../../volume/past/from-archive.ts';
 import type { InstalledFile, InstalledVolume } from './install-volume.ts';
@@ -65,14 +68,37 @@ export async function volumeFromArchive(
   return { metadata, settings: metadata.group.settings, files, damage };
 }
 
-/** Gives the volume `to` the blobs that a state of the volume `from` names, as far as they exist. */
+/** Durably notes the damage of a state, for an attempt that finds the state installed. */
+export function noteDamage(parts: RecoveryParts, volume: string, damage: string | null): void {
+  const { disk, path } = placeOfDamage(parts, volume);
+  if (damage === null && !disk.exists(path)) return;
+  disk.makeDirectory(parentOf(path));
+  disk.syncDirectory(parentOf(parentOf(path)));
+  replaceFile(disk, path, encodeText(damage ?? ''));
+}
+
+/** Returns what `noteDamage` was last given. */
+export function notedDamage(parts: RecoveryParts, volume: string): string | null {
+  const { disk, path } = placeOfDamage(parts, volume);
+  const text = disk.exists(path) ? decodeText(disk.readAll(path)) : '';
+  return text === '' ? null : text;
+}
+
+/** Gives the volume `to` the blobs that a state of the volume `from` names, if they exist. */
 export async function copyBlobs(
   { node }: RecoveryParts,
   metadata: PageFile,
   { from, to }: { readonly from: string; readonly to: string },
 ): Promise<void> {
-  const { files } = node.blobs.ofVolume(from);
+  const source = node.blobs.ofVolume(from);
   const target = node.blobs.ofVolume(to);
-  for (const ref of liveBlobsIn(metadata))
-    await target.put({ ref, from: 0, stored: files.read(ref.id, { from: 0, to: ref.length }) });
+  for (const ref of liveBlobsIn(metadata)) {
+    if (!source.has(ref)) continue;
+    const stored = source.files.read(ref.id, { from: 0, to: ref.length });
+    await target.put({ ref, from: 0, stored });
+  }
+}
+
+function placeOfDamage(parts: RecoveryParts, volume: string): StatePlace {
+  return placeOfCopy(parts, `damage-${blobKeyOf(volume)}`);
 }
