@@ -260,9 +260,9 @@ function addBackups(program: Command, onExit: (code: number) => void): void {
       summary: 'Rebuild a cluster from one node after most nodes are lost for good.',
       notes:
         'Run it on a surviving machine. It compares that node with the members that still\n' +
-        'answer and with the archive, and changes nothing until you confirm. On an installed\n' +
-        'machine, root needs no options, and the command stops and starts the node. Elsewhere,\n' +
-        'stop the node first. See: quorlite help recovery.md\n',
+        'answer and with the archive, prints a plan, and changes nothing until you confirm.\n' +
+        'On an installed machine, root needs no options, and the command stops and starts\n' +
+        'the node. Elsewhere, stop the node first. See: quorlite help recovery.md\n',
       argument: null,
       options: recoverOptions,
       envPrefix: 'QUORLITE_RECOVER_',

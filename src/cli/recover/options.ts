@@ -31,10 +31,14 @@ export const recoverOptions: OptionTable<RecoverOptions> = {
   ),
   archiveKey: shared(optional(secret('key'), { about: 'the key, if the archive is encrypted' })),
   prefer: optional(preference(), {
-    about: 'of two pasts, take that of the node or of the archive; NAME=node chooses for one name',
+    about:
+      'if the node and the archive have different pasts, which to take: node or archive, ' +
+      'and NAME=node or NAME=archive for one volume or database',
   }),
   acceptLoss: option(flag(), {
-    about: "use only this node's data, although the archive or another node has more",
+    about:
+      "use only this node's data, although the archive or another node has more, " +
+      'and keep using volumes that have no consistent state',
     default: 'false',
   }),
   separate: option(flag(), {
