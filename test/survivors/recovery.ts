@@ -143,7 +143,8 @@ function contentsOf(folder: string): Set<string> {
   return new Set(
     entries.map((entry) => {
       const path = join(entry.parentPath, entry.name);
-      if (!entry.isFile()) return path;
+      // The lock has the id of the last process that has held it.
+      if (!entry.isFile() || entry.name === 'lock') return path;
       return `${path} (${createHash('sha1').update(fs.readFileSync(path)).digest('hex')})`;
     }),
   );
