@@ -91,3 +91,20 @@ test('changeTo() does not call an ended group whole when it takes an archive ove
   assert.equal(change.databases[live]?.ending, 'whole');
   assert.equal(change.databases[dropped]?.ending, 'cut');
 });
+
+test('changeTo() leaves out only what had ended at the takeover, whatever its stamp says', () => {
+  const retired = [2, 3].map((id) => ({ id, name: `db${id}`, ended: 1000 }));
+  const { databases } = changeTo(
+    { ...emptyManifest(), cluster: 'e'.repeat(32) },
+    {
+      cluster: CLUSTER,
+      catalog: catalogOf({ databases: [], operations: [], retired }),
+      matched: null,
+      names: new Map(retired.map(({ id }) => [id, []])),
+      start: { sinceMs: 5000, lastRow: 2, retired: new Set([2]) },
+      timeMs: 6000,
+      isOld: () => false,
+    },
+  );
+  assert.deepEqual(Object.keys(databases), [keyOf(CLUSTER, 3)]);
+});

@@ -58,7 +58,8 @@ export function changeTo(manifest: Manifest, goal: Goal): CatalogChange {
     if (record !== null) {
       const { endedMs } = record;
       const isEarlier = (stampMs: number): boolean =>
-        stampMs < (startMs ?? 0) && isInherited(goal.names.get(group)?.at(-1), start);
+        start?.retired?.has(group) ??
+        (stampMs < (startMs ?? 0) && isInherited(goal.names.get(group)?.at(-1), start));
       if (known === undefined && endedMs !== null && (isEarlier(endedMs) || goal.isOld(endedMs)))
         continue;
       const archived = describe(record, known, { ...goal, start });

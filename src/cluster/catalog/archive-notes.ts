@@ -1,5 +1,6 @@
 /** The catalog's table `archive`. It ties a cluster to the archive that it writes or comes from. */
 
+import type { GroupId } from '../../base/pure/ids.ts';
 import type { Change } from './ask.ts';
 import type { CatalogTable } from './table.ts';
 
@@ -11,7 +12,7 @@ const TABLE =
  * `quorlite recover`, or the one from which it was restored. In the last case, `number` is the
  * newest log object at that time, `at` the time to which it was restored, and `restore` is
  * `planned` or `done`, or `begun` by release 0.3. `since` is when this cluster took its place,
- * and `names` the last row of the table `names` at that time.
+ * `names` the last row of the table `names` at that time, and `retired` the groups that had ended.
  *
  * `keys` is a copy of the archive's newest keys object. Up to `reserved`, a writer may upload
  * objects without a condition. `revision` counts the changes of these two.
@@ -32,6 +33,7 @@ export type Notes = Partial<
     | 'restore'
     | 'since'
     | 'names'
+    | 'retired'
     | 'keys'
     | 'reserved'
     | 'writer'
@@ -89,20 +91,26 @@ export function noted(notes: Notes): Change[] {
 /** Returns the statements which note that this cluster takes the place of another one now. */
 export function notedStart(nowMs: number): Change[] {
   const names: Change = ["REPLACE INTO archive SELECT 'names', ifnull(max(id), 0) FROM names"];
-  return [...noted({ since: String(nowMs) }), names];
+  const retired: Change = [
+    "REPLACE INTO archive SELECT 'retired', json_group_array(id) FROM retired",
+  ];
+  return [...noted({ since: String(nowMs) }), names, retired];
 }
 
 /** When a cluster took the place of an earlier one, and its last row of `names` then. */
 export interface Start {
   readonly sinceMs: number;
   readonly lastRow: number;
+  /** The groups that had ended by then. Release 0.7 has not noted them. */
+  readonly retired?: ReadonlySet<GroupId>;
 }
 
 /** Reverses `notedStart`. */
-export function startIn({ since, names }: Notes): Start | null {
-  return since === undefined
-    ? null
-    : { sinceMs: Number(since), lastRow: Number(names ?? Infinity) };
+export function startIn({ since, names, retired }: Notes): Start | null {
+  if (since === undefined) return null;
+  const start = { sinceMs: Number(since), lastRow: Number(names ?? Infinity) };
+  if (retired === undefined) return start;
+  return { ...start, retired: new Set(JSON.parse(retired) as GroupId[]) };
 }
 
 /** The same as `noted`, but it changes no row unless the table still has `revision`. */
