@@ -25,7 +25,8 @@ interface OverlayFile {
 
 /**
  * Shows the files of a disk, and keeps all changes to itself until it is disposed. So code that
- * repairs what a crash has left can read a directory without altering it.
+ * repairs what a crash has left can read a directory without altering it. Unlike a real disk, it
+ * renames no directory, and does not check that a removed one is empty.
  */
 export class OverlayDisk implements Disk, Disposable {
   readonly #base: Disk;
@@ -73,6 +74,8 @@ export class OverlayDisk implements Disk, Disposable {
   }
 
   list(directory: string): string[] {
+    if (!this.exists(directory))
+      throw new QuorliteError('disk', `Cannot list ${directory}: it is missing`);
     const isMade = this.#paths.get(directory) === 'directory';
     const names = new Set(isMade ? [] : this.#base.list(directory));
     for (const path of this.#children.get(directory) ?? []) {
@@ -101,8 +104,11 @@ export class OverlayDisk implements Disk, Disposable {
   }
 
   rename(from: string, to: string): void {
+    const file = this.#fileAt(from);
+    // As in rename(2), two names of one file both stay.
+    if (this.#paths.get(to) === file) return;
     if (this.exists(to)) this.remove(to);
-    this.link(from, to);
+    this.#addName(to, file);
     this.remove(from);
   }
 
@@ -149,11 +155,14 @@ export class OverlayDisk implements Disk, Disposable {
 
   #addName(path: string, file: OverlayFile): void {
     if (this.exists(path)) throw new QuorliteError('disk', `Cannot create ${path}: it exists`);
+    if (!this.exists(parentOf(path)))
+      throw new QuorliteError('disk', `Cannot create ${path}: its directory is missing`);
     file.names++;
     this.#set(path, file);
   }
 
   #write(opened: OpenedFile, bytes: Uint8Array, position: number): void {
+    if (bytes.length === 0) return;
     for (const { number, start, done, length } of piecesOf(position, bytes.length))
       this.#editable(opened, number).set(bytes.subarray(done, done + length), start);
     opened.file.size = Math.max(opened.file.size, position + bytes.length);
