@@ -11,8 +11,12 @@ import { appendStep, beginLog } from '../../cluster/archive/log.suite.ts';
 import { openStore } from '../../cluster/archive/open-store.ts';
 import { hashOfUsers } from '../../cluster/catalog/survived.ts';
 import type { Survivor } from '../../cluster/databases/survivor.ts';
+import type { Planned } from '../../node/recovery/plan.ts';
 import { checkArchive } from './archive-check.ts';
 import type { RecoverOptions } from './options.ts';
+
+/** Finds nothing newer in any archive. */
+const PLANNER = { withArchive: () => Promise.resolve({ newer: [] } as unknown as Planned) };
 
 /** An archive that the cluster `c` has written a second ago. */
 async function recentArchive(t: TestContext) {
@@ -33,7 +37,7 @@ async function recentArchive(t: TestContext) {
     const survived = { cluster, logs: {}, newestId: 0, catalogMs: 0, usersHash: hashOfUsers([]) };
     const survivedFor = (_writer: string | null) => survived;
     const survivor = { archivePlace: `file://${folder}`, survivedFor } as Survivor;
-    const found = await checkArchive(survivor, {
+    const found = await checkArchive(survivor, PLANNER, {
       archive: null,
       archiveKey: null,
     } as RecoverOptions);

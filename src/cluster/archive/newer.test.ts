@@ -1,11 +1,20 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { catalogOf } from '../catalog/contents.ts';
 import { hashOfUsers, type Survived } from '../catalog/survived.ts';
 import { type Archived, emptyManifest, type Manifest } from './manifest.ts';
-import { newerInArchive } from './newer.ts';
+import { type HasState, laterCatalogOf, newerInArchive } from './newer.ts';
 
-const LOG = { name: 'a', hasCopy: true, index: 10, clockMs: 100 };
+const LOG = { name: 'a', hasCopy: true, index: 10, clockMs: 100, digest: 'own' };
+
+/** A catalog that differs from each archive. Neither has marks, as after release 0.7. */
+const FOUND = {
+  catalog: catalogOf({ databases: [{ id: 4, name: 'z' }], operations: [] }),
+  notes: {},
+};
+
+const hasState: HasState = (group, { digest }) => group === 1 && digest === 'earlier';
 
 const SURVIVED: Survived = {
   cluster: 'c',
@@ -18,7 +27,7 @@ const SURVIVED: Survived = {
 };
 
 function archive(key: string, end: object, fields: Partial<Archived> = {}): Partial<Manifest> {
-  const spans = [{ end: { index: 10, clockMs: 100, ...end } }];
+  const spans = [{ end: { index: 10, clockMs: 100, digest: 'own', ...end } }];
   return {
     databases: {
       [key]: { name: 'a', endedMs: null, spans, lineage: key, settings: {}, ...fields } as Archived,
@@ -33,14 +42,26 @@ const VOLUME = {
 
 const CASES: Readonly<Record<string, readonly [Partial<Manifest>, string, Survived['logs']?]>> = {
   'the same log': [archive('c-1', {}), ''],
-  'a shorter log': [archive('c-1', { index: 9, clockMs: 90 }), ''],
+  'a shorter log': [archive('c-1', { index: 9, clockMs: 90, digest: 'earlier' }), ''],
   'an empty database': [
-    archive('c-1', { index: 0 }),
+    archive('c-1', { index: 0, digest: 'earlier' }),
     '',
     { 1: { ...LOG, lineage: 1, clockMs: 0 } },
   ],
   'a longer log': [archive('c-1', { index: 11 }), 'a 100'],
-  'a shorter log of a later leader': [archive('c-1', { index: 9, clockMs: 110 }), 'a 110'],
+  'a shorter log of a later leader': [
+    archive('c-1', { index: 9, clockMs: 110, digest: 'x' }),
+    'a 110',
+  ],
+  'a shorter and earlier log of another past': [
+    archive('c-1', { index: 9, clockMs: 90, digest: 'x' }),
+    'a 90',
+  ],
+  'an equally long log of another past': [archive('c-1', { digest: 'x' }), 'a 100'],
+  'a shorter log with a later clock': [
+    archive('c-1', { index: 9, clockMs: 110, digest: 'earlier' }),
+    '',
+  ],
   'a later database': [archive('c-5', {}, { name: 'b' }), 'b 100'],
   'a database that the survivor has dropped': [archive('c-2', {}), ''],
   'a later drop': [archive('c-1', {}, { endedMs: 120 }), 'a 120'],
@@ -63,9 +84,22 @@ const CASES: Readonly<Record<string, readonly [Partial<Manifest>, string, Surviv
 
 for (const [name, [fields, expected, logs = SURVIVED.logs]] of Object.entries(CASES))
   test(`newerInArchive() judges ${name}`, () => {
-    const newer = newerInArchive(
-      { ...emptyManifest(), timeMs: 200, ...fields },
-      { ...SURVIVED, logs },
-    );
+    const manifest = { ...emptyManifest(), cluster: 'c', timeMs: 200, ...fields };
+    const survived = { ...SURVIVED, logs };
+    const laterCatalog = laterCatalogOf(manifest, survived, FOUND);
+    const newer = newerInArchive(manifest, { survived, hasState, laterCatalog });
     assert.equal(newer.map((one) => `${one.name} ${one.timeMs}`).join(), expected);
   });
+
+test('newerInArchive() takes no group for a dropped one if the catalogs have two pasts', () => {
+  const manifest = { ...emptyManifest(), ...archive('c-2', {}, { name: 'b' }) };
+  const newer = newerInArchive(manifest, {
+    survived: SURVIVED,
+    hasState,
+    laterCatalog: 'two pasts',
+  });
+  assert.deepEqual(
+    newer.map(({ kind, name }) => [kind, name]),
+    [['writes', 'b']],
+  );
+});

@@ -7,6 +7,7 @@ import { test } from 'node:test';
 
 import { must } from '../../base/pure/assert.ts';
 import type { RedundancyReport } from '../../base/pure/redundancy.ts';
+import { NO_PREFERENCE } from '../../cluster/databases/recovery-plan.ts';
 import type { LogCopy, NodeLogs } from '../../cluster/local/node-logs.ts';
 import { redundancyProblemsOf } from '../../cluster/redundancy/advice.ts';
 import { at, reportOf, SILENT, witnessAt } from '../../cluster/redundancy/facts.suite.ts';
@@ -106,7 +107,8 @@ class Site {
           : { id: one.id, kind: 'silent' },
       );
     const noArchive = {
-      newer: [],
+      comparison: null,
+      preference: NO_PREFERENCE,
       isArchiveGrowing: false,
       successor: null,
       isArchiveUnreadable: false,
