@@ -139,8 +139,11 @@ class SubjectFinder {
   }
 
   #stateOf({ metadata, files, ...facts }: FoundVolume): ConsistentState {
-    const own = (state: LineState, token: string | null): OwnState =>
-      ownStateOf(state, token, isCurrent(state));
+    const own = (state: LineState, token: string | null): OwnState => {
+      // A jump changes no content, and its index would seem later than any in the archive.
+      const index = Math.min(state.index, this.#kept.endBeforeJumpOf(state.record));
+      return ownStateOf({ ...state, index }, token, isCurrent(state));
+    };
     const states = [
       own(metadata, null),
       ...files.entries().map(([token, file]) => own(file, token)),
