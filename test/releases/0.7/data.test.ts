@@ -5,8 +5,8 @@ import { globSync, writeFileSync } from 'node:fs';
 
 import type { Ended } from '../../cluster/program.ts';
 import { processTests, sh } from '../../volume/volume-test.ts';
-import { archivedContent, commit, contentOf, query, startAlone } from '../0.4/setup.ts';
-import { commandLineOf, mount, WITNESS } from '../0.6/nodes.ts';
+import { archivedContent, archiveOf, commit, contentOf, query, startAlone } from '../0.4/setup.ts';
+import { commandLineOf, mount, setVariables, WITNESS } from '../0.6/nodes.ts';
 import { address } from '../site.ts';
 import type { KeptHandoff, KeptRecovery, KeptSettings } from './make.ts';
 import * as setup from './setup.ts';
@@ -75,3 +75,21 @@ test('a recovery that release 0.7 has begun takes the missed writes from the arc
   await site.ready(1);
   assert.deepEqual(await shopContentOf(site, 1), before);
 });
+
+for (const source of ['alone', 'with its archive'])
+  test(`a follower of release 0.7 recovers its volume ${source}`, async () => {
+    await using stack = new AsyncDisposableStack();
+    const [site, { before }] = await restore<KeptRecovery>(stack, 'recovered');
+    await sh(site.directory, 'rm -r n1 n2 archive');
+    if (source !== 'alone') await sh(site.directory, 'mv unstarted/archive .');
+    setVariables(site);
+    const archive = source === 'alone' ? [] : ['--archive', archiveOf(site)];
+    const { stdout } = await site.run(['recover', '--data', 'n3', '--yes', ...archive]);
+    assert.match(stdout, /^volume shop +continues +20\S+Z\ndatabase main +continues +20\S+Z$/m);
+    if (source !== 'alone') assert.match(stdout, /The archive has nothing that this node lacks/);
+
+    site.start([...commandLineOf(3, `--join ${address(6)},${address(7)}`), ...archive]);
+    await site.ready(3);
+    assert.deepEqual(await shopContentOf(site, 3), before);
+    await sh(await mount(site, 'shop', 3), setup.writesOf('recovered'));
+  });
