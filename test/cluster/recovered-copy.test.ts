@@ -37,19 +37,17 @@ for (const { load, steps, recoveries } of [
     assert.deepEqual(await rows(await reopen(cluster), 'SELECT x FROM t'), [[7]]);
   });
 
-test('a node that lacks the copy of a load that has ended continues above it', async (t) => {
+test('a node that lacks the copy of a load that has ended goes back, and continues above it', async (t) => {
   await using cluster = await TestCluster.start(1);
   await stopWithoutCopy(t, cluster, [...HEADERS, ...finish(TOKEN, [])]);
   await recover(t, cluster, 0);
   const main = await reopen(cluster);
   assert(main.status().appliedIndex > BEGINS);
-  await assert.rejects(main.changes({ after: BEGINS + 1, timeoutMs: 0 }), {
-    reason: 'replaced',
-    message: /was lost when the cluster was recovered/,
-  });
-  // This node keeps no history, so the earlier content is gone.
+  await assert.rejects(main.changes({ after: BEGINS + 1, timeoutMs: 0 }), { reason: 'replaced' });
+  // This node keeps no history, but still has its last consistent state.
+  assert.deepEqual(await rows(main, 'SELECT x FROM t'), [[7]]);
   const loss = await until('the report', () => cluster.node(0).databases.recoveryLosses[0] ?? null);
-  assert.match(loss, /^The database main is empty/);
+  assert.match(loss, /^The database main went back to /);
 });
 
 /** Stops the node when its catalog has decided a load into `main`, and then taken `steps`. */
