@@ -11,6 +11,7 @@ import type { Change } from '../../src/cluster/catalog/ask.ts';
 import { recordOf } from '../../src/cluster/catalog/records.ts';
 import { CatalogTable } from '../../src/cluster/catalog/table.ts';
 import { begin, decide, finish, force, UPGRADE } from '../../src/cluster/catalog/transitions.ts';
+import { NodeDatabases } from '../../src/cluster/databases/databases.ts';
 import { openSurvivor } from '../../src/cluster/databases/survivor.ts';
 import { INDEX_GAP } from '../../src/cluster/local/log-indexes.ts';
 import type { Database } from '../../src/database/requests/database.ts';
@@ -46,7 +47,9 @@ test('a node that lacks the copy of a load that has ended goes back, and continu
   await assert.rejects(main.changes({ after: BEGINS + 1, timeoutMs: 0 }), { reason: 'replaced' });
   // This node keeps no history, but still has its last consistent state.
   assert.deepEqual(await rows(main, 'SELECT x FROM t'), [[7]]);
-  const loss = await until('the report', () => cluster.node(0).databases.recoveryLosses[0] ?? null);
+  const { databases } = cluster.node(0);
+  assert(databases instanceof NodeDatabases);
+  const loss = await until('the report', () => databases.recoveryLosses[0] ?? null);
   assert.match(loss, /^The database main went back to /);
 });
 
