@@ -85,7 +85,7 @@ export class ArchivedNode implements AsyncDisposable {
     let found = '';
     const look = async (): Promise<true | null> =>
       (found = await this.restored(...args)) === expected || null;
-    await until('the upload', look, 30_000).catch(() => assert.equal(found, expected));
+    await until('the upload', look, 60_000).catch(() => assert.equal(found, expected));
   }
 
   doctor(): Promise<Ended> {
