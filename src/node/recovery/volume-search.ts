@@ -131,8 +131,8 @@ export class VolumeSearch {
           isMovedIn: true,
         };
       const limits = this.#limitsFor(positions);
-      // The last state without a damaged file is the one before its creation, however long ago.
-      if (limits.entries().some(([token, limit]) => limit < 0 && this.#isDamaged(token)))
+      // Of a damaged file, at most the empty state is left. Its creation may be any time ago.
+      if (limits.entries().some(([token, limit]) => limit <= 0 && this.#isDamaged(token)))
         return 'damaged file';
       const index = await lastIndexWhere({ from, below: metadata.index }, async (at) => {
         const earlier = await this.#factsOf({ ...metadata, index: at });
