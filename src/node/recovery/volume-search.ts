@@ -144,15 +144,30 @@ export class VolumeSearch {
   }
 
   /** A note knows of commits that have no label, but has none of the later ones. */
-  async #filesOf(
-    metadata: LineState,
-    { positions, noted }: MetadataFacts,
-  ): Promise<FoundFiles | null> {
+  async #filesOf(metadata: LineState, facts: MetadataFacts): Promise<FoundFiles | null> {
+    const { positions, noted } = facts;
     const stored = positions && (await this.#extend(metadata, positions));
     const lacksNoted = ([token, position]: [DatabaseToken, Index]): boolean =>
       (stored?.files.get(token)?.index ?? UNSTORED) < position;
     if (noted === null || (stored !== null && !noted.entries().some(lacksNoted))) return stored;
-    return (await this.#extend(metadata, noted)) ?? stored;
+    const found = await this.#extend(metadata, noted);
+    if (found === null) return stored;
+    // The commits up to a noted position may be later than the metadata.
+    let { clockMs } = found;
+    for (const [token, file] of found.files) {
+      if (file.index <= (positions?.get(token) ?? UNSTORED)) continue;
+      const fileMs = await this.#guarded(file.line, () => this.#clockOf(file));
+      if (fileMs === null) return await this.#filesOf(metadata, facts);
+      clockMs = Math.max(clockMs, fileMs);
+    }
+    return { ...found, clockMs };
+  }
+
+  async #clockOf({ line, index }: LineState): Promise<number> {
+    const isView = line.isAfterCheckpoint(index);
+    using pages = this.#kept.makePages(isView ? 0 : line.bytes);
+    const point = await (isView ? line.view(index, pages) : line.rebuild(index, pages));
+    return point.clockMs;
   }
 
   /** Returns the files at these positions, with the commits that follow. Null if one is missing. */
