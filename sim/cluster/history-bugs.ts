@@ -41,7 +41,7 @@ export const HISTORY_BUGS: Readonly<Record<string, Bug>> = {
   },
   'history: a replaced database leaves no file': {
     story: 'clients/past',
-    edits: [['cluster/local/database-node.ts', 'opened().history.retire(group, directory)', '[]']],
+    edits: [['cluster/local/database-node.ts', 'this.history.retire(group, directory)', '[]']],
   },
   'archive: a writer ignores that another was first': {
     story: 'script/late-upload',
@@ -127,7 +127,7 @@ export const HISTORY_BUGS: Readonly<Record<string, Bug>> = {
   },
   'archive: a recovered node replaces newer data': {
     story: 'script/newer-archive',
-    edits: [['cluster/archive/owner.ts', 'checkNothingIsLost(manifest, notes);', '']],
+    edits: [['cluster/archive/owner.ts', 'checkNothingIsLost(manifest, claimant);', '']],
   },
   'archive: a second recovery forgets the first': {
     story: 'script/newer-archive',

@@ -4,11 +4,18 @@ import type { Bug } from '../bug.ts';
 export const RECOVERY_BUGS: Readonly<Record<string, Bug>> = {
   'recovery: a newer archive is given up': {
     story: 'recovery/databases',
-    edits: [['node/recovery/decision.ts', "archive: 'required'", "archive: 'given up'"]],
+    edits: [['node/recovery/decision.ts', "isNeeded ? 'required'", "isNeeded ? 'given up'"]],
   },
   'recovery: an older archive is taken': {
     story: 'recovery/databases',
-    edits: [['cluster/archive/newer.ts', 'state.index > own.index', 'state.index !== own.index']],
+    edits: [
+      [
+        'cluster/archive/newer.ts',
+        'null || end.index > own.index',
+        'null || end.index !== own.index',
+      ],
+      ['node/recovery/compare.ts', 'one.index > other.index', 'one.index !== other.index'],
+    ],
   },
   'recovery: a new node joins before the end': {
     story: 'recovery/databases',
@@ -16,11 +23,11 @@ export const RECOVERY_BUGS: Readonly<Record<string, Bug>> = {
   },
   'recovery: the archive replaces later writes of the recovered node': {
     story: 'script/newer-archive',
-    edits: [['node/recovery/decision.ts', "earlier !== 'too late'", 'true']],
+    edits: [['node/recovery/compare.ts', "side ?? 'undecided'", "side ?? 'archive'"]],
   },
   'recovery: a database shows its old content for a later time': {
     story: 'recovery/databases',
-    edits: [['node/recovery/take-archive.ts', 'missedBy(survived, reader.manifest)', '[]']],
+    edits: [['node/recovery/databases.ts', 'beginLostPeriods(missed)', 'beginLostPeriods([])']],
   },
   'recovery: a lost period has no end': {
     story: 'recovery/databases',
@@ -28,26 +35,22 @@ export const RECOVERY_BUGS: Readonly<Record<string, Bug>> = {
   },
   'recovery: a volume shows files of a lost period': {
     story: 'recovery/volume',
-    edits: [
-      ['node/recovery/volumes.ts', 'await noteLostPeriod(parts, volume, moment.clockMs);', ''],
-    ],
+    edits: [['node/recovery/volumes.ts', 'await noteLostPeriod(parts, volume, clockMs);', '']],
   },
   'recovery: a volume keeps the end of each log': {
     story: 'recovery/volume',
-    edits: [['node/recovery/volumes.ts', '(state) => surviving.isCurrent(state)', '() => true']],
+    edits: [
+      ['node/recovery/own-subjects.ts', 'this.#hasAll || this.#isUntouchedCopy(present)', 'true'],
+    ],
   },
   'recovery: a damaged file takes its volume back': {
     story: 'recovery/damaged-file',
-    edits: [['node/recovery/surviving-volume.ts', ' || isDamaged', '']],
+    edits: [['node/recovery/volume-search.ts', 'limit <= 0 && this.#isDamaged(token)', 'false']],
   },
-  'recovery: a restore stays although a copy is lost': {
+  'recovery: the state before a restore does not count': {
     story: 'recovery/ended-restore-file',
     edits: [
-      [
-        'node/recovery/surviving-volume.ts',
-        "found !== 'not received') return found",
-        "true) return found === 'not received' ? null : found",
-      ],
+      ['node/recovery/volume-search.ts', 'record.lineage !== lineage', 'record !== this.#living'],
     ],
   },
   'recovery: only the metadata of a restore is taken back': {
@@ -62,49 +65,67 @@ export const RECOVERY_BUGS: Readonly<Record<string, Bug>> = {
     story: 'recovery/unarchived-restore',
     edits: [
       [
-        'node/recovery/archived-volume.ts',
-        'id !== own.metadata.group.id',
-        'own.metadata.group.endedMs !== null',
+        'node/recovery/compare.ts',
+        'isOwnCluster && isAfter(',
+        'ownRoot.isCurrent && isOwnCluster && isAfter(',
       ],
     ],
   },
   'recovery: a gap takes a volume back beyond the archive': {
     story: 'recovery/cases/archived-gap',
-    edits: [['node/recovery/volumes.ts', ' || !isPresent(surviving, own)', '']],
+    edits: [['node/recovery/compare.ts', ' || !isPresent(state)', '']],
   },
   'recovery: one bisection looks for the last whole moment': {
     story: 'recovery/after-move-in',
     edits: [
       [
-        'node/recovery/surviving-volume.ts',
-        'return gaps.every(',
-        'return files !== null && gaps.every(',
+        'node/recovery/volume-search.ts',
+        'return earlier.missingBlobs',
+        'return earlier.positions !== null && earlier.missingBlobs',
       ],
     ],
   },
   'recovery: the state before a gap does not count': {
     story: 'recovery/after-snapshot',
-    edits: [['node/recovery/surviving-volume.ts', 'isBeyond ? scanned', 'isBeyond ? null']],
+    edits: [
+      [
+        'node/recovery/volume-search.ts',
+        'range !== null && range.to >',
+        'line.isLiving && range?.to === line.last && range.to >',
+      ],
+    ],
   },
   'recovery: deleted history takes a volume back': {
     story: 'recovery/cases/pruned',
-    edits: [['node/recovery/surviving-volume.ts', 'if (after < 0) return null;', '']],
+    edits: [
+      [
+        'node/recovery/volume-search.ts',
+        'of group.lines) {',
+        'of group.lines.filter((one) => one.isLiving)) {',
+      ],
+    ],
   },
   'recovery: an earlier moment of the archive wins': {
     story: 'recovery/cases/deleted-file',
-    edits: [['node/recovery/volumes.ts', 'own === null || isLater(', 'hasWrites || isLater(']],
+    edits: [
+      [
+        'node/recovery/compare.ts',
+        'return isOwnCluster && isAfter(root, ownRoot)',
+        'return hasWrites || isAfter(root, ownRoot)',
+      ],
+    ],
   },
   'recovery: a volume from the archive repeats its tenures': {
     story: 'recovery/cases/first-volume',
     edits: [['node/recovery/finish.ts', 'oldestId > recovery.newestId', 'false']],
   },
-  'recovery: a doubtful moment is not reported': {
+  'recovery: a snapshot stands for an earlier position': {
     story: 'recovery/cases/hidden-commit',
-    edits: [['node/recovery/volumes.ts', 'if (own.isDoubtful)', 'if (false)']],
+    edits: [['node/recovery/kept-line.ts', 'this.#lastSavedCommit <= position && ', '']],
   },
   'recovery: a database without its copy stays empty': {
     story: 'recovery/cases/lost-copies',
-    edits: [['node/recovery/lost-copies.ts', 'record.settings.volume === undefined', 'false']],
+    edits: [['node/recovery/finish.ts', 'else await takeBackLostCopy(parts, subject);', '']],
   },
   'recovery: a lost restore can be undone': {
     story: 'recovery/cases/abandoned-restore',
