@@ -1,5 +1,8 @@
+import { parentOf } from '../../../src/base/disk/replace-file.ts';
+import { LEFT_OUT_REMEDY } from '../../../src/cluster/catalog/left-out.ts';
 import { volumeOf } from '../../../src/cluster/catalog/volume-rules.ts';
 import { type AttachScene, valueOf } from '../attach/scene.ts';
+import { blobFilesOf } from '../blobs/model.ts';
 import { upload } from '../blobs/programs.ts';
 import { DATA } from '../machine.ts';
 import { interruptStart, recover } from '../recover.ts';
@@ -47,7 +50,7 @@ export async function recoverMixed(scene: AttachScene): Promise<void> {
     await scene.hold(survivor, volume, { wait: true });
 }
 
-/** One SQLite file is damaged on the survivor. The files that were written after it must stay. */
+/** The survivor has lost a SQLite file and its history. The volume is left out, and keeps the rest. */
 export async function recoverDamaged(scene: AttachScene): Promise<void> {
   const { cluster, world } = scene;
   await scene.create('shop');
@@ -61,13 +64,19 @@ export async function recoverDamaged(scene: AttachScene): Promise<void> {
   const { newestId: damaged } = scene.partsOf(leader).agent.catalog;
   world.hasLostEntries = true;
   survivor.crash('power');
-  const directory = `${DATA}/databases/${damaged}`;
-  for (const path of survivor.disk.files())
-    if (path.startsWith(`${directory}/`)) survivor.disk.unlink(path, world.now);
-  survivor.disk.keepNames(directory, world.now);
+  const isOfFile = new RegExp(`^${DATA}/(databases|history|pinned)/${damaged}\\b`);
+  for (const path of [...survivor.disk.files()].filter((one) => isOfFile.test(one))) {
+    survivor.disk.unlink(path, world.now);
+    survivor.disk.keepNames(parentOf(path), world.now);
+  }
   await recover(cluster, survivor);
   await scene.pause(30_000);
   const { databases } = scene.partsOf(survivor).agent.catalog;
   scene.expect(databases.has(holder.metadata), 'one damaged file has taken its volume back');
   scene.expect(databases.get(damaged)?.jumps.length === 0, 'the log has repaired the damage');
+  scene.expect(blobFilesOf(survivor).size > 0, 'the blobs of the volume are gone');
+  scene.expectRefused(await scene.attach(survivor, 'shop'), LEFT_OUT_REMEDY);
+  const losses = survivor.running?.node.databases.recoveryLosses ?? [];
+  const isReported = losses.some((text) => text.startsWith('The volume shop is left out'));
+  scene.expect(isReported, `the node reports only: ${losses.join()}`);
 }

@@ -7,7 +7,7 @@ import { ArchiveWriter } from '../../../src/cluster/archive/writer.ts';
 import { LATEST } from '../../../src/database/history/moment.ts';
 import { intercept } from '../intercept.ts';
 import { checkEndedGroups, checkLag } from '../lacks.ts';
-import { recover, tryRecover } from '../recover.ts';
+import { recover, runRecover } from '../recover.ts';
 import { append, fileWith, upload } from '../rows.ts';
 import { SHARED } from '../sessions.ts';
 import type { ScriptSteps } from './steps.ts';
@@ -157,8 +157,11 @@ export async function recoverBehindArchive(steps: ScriptSteps): Promise<void> {
     if (!/changes to main until/.test(bucket.writers[0]?.error ?? ''))
       world.violate('archive', `after the ${attempt} recovery, the status names no loss`);
   }
-  if ((await tryRecover(cluster, survivor, false)) === null)
-    world.violate('archive', 'a recovery has replaced later writes');
+  cluster.lose(survivor);
+  const flags = { purpose: 'replace', acceptsLoss: false, archive: await bucket.read() } as const;
+  const refusal = await runRecover(world, survivor, flags);
+  if (refusal?.includes('--prefer') !== true)
+    world.violate('archive', `a recovery does not ask which writes to keep: ${refusal}`);
   await recover(cluster, survivor, true);
 }
 
