@@ -209,7 +209,8 @@ export async function readSubject(
   return found;
 }
 
-async function readFiles(volumes: Volumes, volume: string): Promise<Folder | string | null> {
+/** Like `readSubject`, for a volume of any name. */
+export async function readFiles(volumes: Volumes, volume: string): Promise<Folder | string | null> {
   const entry = await volumes.management.find(volume);
   if (entry === null || entry.state === 'unfinished') return null;
   const { signal } = new AbortController();

@@ -1,21 +1,44 @@
+import { messageOf } from '../../../src/base/pure/errors.ts';
+import { recoveryPathIn } from '../../../src/cluster/databases/recovery.ts';
+import { storyOf } from '../attach/stories.ts';
 import type { Cluster } from '../cluster.ts';
 import { drawPaced, voters } from '../draw-plan.ts';
 import { Faults } from '../faults.ts';
-import { interruptStart, tryRecover } from '../recover.ts';
+import { DATA, type Machine } from '../machine.ts';
+import type { Plan } from '../plan.ts';
+import { interruptStart, recover, runRecover, tryRecover } from '../recover.ts';
+import { SHORT_LOGS } from '../recovery/cases.ts';
 import { append, idsIn } from '../rows.ts';
 import { ScriptSteps } from '../scripted/steps.ts';
 import type { States } from '../states.ts';
 import { type Story, variant } from '../story.ts';
 import { setUp } from '../work.ts';
+import { tellTwoPasts } from './two-pasts.ts';
 
-/** The stories in which the catalog of a survivor is older than the archive. */
+const ARCHIVED: Partial<Plan> = {
+  roles: voters(3),
+  clients: [],
+  hasArchive: true,
+  retentionMs: 3_600_000,
+};
+
+/** The archive begins with a state whose log no longer leads back to that of the survivor. */
+const NO_PAST: Partial<Plan> = { ...SHORT_LOGS, historyBytesMax: 0 };
+
+/** The stories in which a survivor lacks a part of the archive's past. */
 export const SURVIVOR_STORIES: readonly Story[] = [
-  variant({ plan: drawPaced, script: tellLateArchive }, 'survivor/late-archive', {
-    roles: voters(3),
-    clients: [],
-    hasArchive: true,
-    retentionMs: 3_600_000,
-  }),
+  variant({ plan: drawPaced, script: tellLateArchive }, 'survivor/late-archive', ARCHIVED, (draw) =>
+    draw.pick([{}, NO_PAST]),
+  ),
+  ...(['node', 'archive'] as const).map((prefer) =>
+    storyOf(`survivor/two-pasts/${prefer}`, (scene) => tellTwoPasts(scene, prefer), {
+      hasArchive: true,
+      retentionMs: 3_600_000,
+      skipsViews: true,
+      losses: 0,
+      recoveries: 0,
+    }),
+  ),
 ];
 
 /** The archive begins while the survivor is away, and the command may be unable to read it. */
@@ -29,6 +52,8 @@ async function tellLateArchive(cluster: Cluster, states: States): Promise<void> 
   const survivor = steps.otherThan(other);
   await steps.pause(3000);
   await survivor.stop();
+  for (let id = steps.draw.pick([1, 10]); id < 10; id++)
+    await steps.insist(other, 'write', ({ db }) => append(db, id, false));
   bucket.isDown = false;
   await steps.insist(other, 'write', ({ db }) => append(db, 10, false));
   await steps.pause(30_000);
@@ -38,13 +63,34 @@ async function tellLateArchive(cluster: Cluster, states: States): Promise<void> 
     bucket.isDown = steps.draw.percent(50);
     world.violate('restored', await tryRecover(cluster, survivor, false));
   } while (steps.draw.percent(40));
+  const hasPreference = bucket.isDown && steps.draw.percent(40);
+  const flags = { purpose: 'replace', acceptsLoss: false, prefer: 'archive' } as const;
+  if (hasPreference) world.violate('restored', await runRecover(world, survivor, flags));
+  const mayAsk = bucket.isDown && !hasPreference;
   bucket.isDown = false;
-  survivor.start();
-  await interruptStart(world, survivor);
+  const exit = await firstStart(cluster, survivor);
+  if (exit !== null) {
+    if (!mayAsk || !exit.includes('--prefer')) world.violate('restored', `it exits: ${exit}`);
+    world.count('first starts that ask for a preference');
+    await recover(cluster, survivor);
+  }
   await steps.insist(survivor, 'read', async ({ db }) => {
     if (!(await idsIn(db)).includes(10)) world.violate('restored', 'it lacks an archived row');
   });
   const takeover = async (): Promise<string | null> =>
     (await bucket.read()).manifest.cluster === owner ? 'the archive is not taken over' : null;
   world.violate('archive', await world.eventually(60_000, takeover));
+}
+
+/** Starts a recovered node. Returns why it has exited, or null once its recovery has ended. */
+async function firstStart({ world }: Cluster, survivor: Machine): Promise<string | null> {
+  let exit = null as string | null;
+  survivor.onExit = (error) => (exit = messageOf(error));
+  survivor.start();
+  await interruptStart(world, survivor);
+  const hasEnded = (): boolean => survivor.disk.find(recoveryPathIn(DATA)) === undefined;
+  const look = (): string | null => (exit !== null || hasEnded() ? null : 'the recovery lasts');
+  world.violate('restored', await world.eventually(60_000, look));
+  survivor.onExit = null;
+  return exit;
 }
