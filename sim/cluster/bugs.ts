@@ -11,6 +11,7 @@ import type { Bug } from './bug.ts';
 import { CHECKPOINT_BUGS } from './checkpoints/bugs.ts';
 import { CLAIMS_BUGS } from './claims/bugs.ts';
 import { CLONE_BUGS } from './clones/bugs.ts';
+import { CONSISTENT_BUGS } from './consistent/bugs.ts';
 import { DATABASE_BUGS } from './database-bugs.ts';
 import { DISK_BUGS } from './disks/bugs.ts';
 import { ERA_BUGS } from './eras/bugs.ts';
@@ -48,6 +49,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   ...BACKGROUND_BUGS,
   ...ERA_BUGS,
   ...RECOVERY_BUGS,
+  ...CONSISTENT_BUGS,
   ...SURVIVOR_BUGS,
   ...SET_BACK_BUGS,
   ...DAMAGED_ARCHIVE_BUGS,

@@ -61,7 +61,14 @@ const STATE_FILES = /\/(databases|history|blobs)\//;
 /** The writes of a journal that are not synced yet, each with what waits for it. */
 type Unsynced = Set<(() => void)[]>;
 
-/** Follows a run, and keeps up to `Plan.recoveries` copies. */
+const takers = new WeakMap<Cluster, CopyTaker>();
+
+/** Copies a machine's disk now, besides the drawn copies. It does nothing if the plan has none. */
+export function copyDisk(cluster: Cluster, machine: Machine): void {
+  takers.get(cluster)?.add(machine);
+}
+
+/** Follows a run, and keeps up to `Plan.recoveries` drawn copies. */
 export class CopyTaker {
   readonly #cluster: Cluster;
   readonly #draw: Draw;
@@ -83,10 +90,16 @@ export class CopyTaker {
     this.#watchCatalogs();
     this.#watchProblems();
     this.#watchSteps();
+    takers.set(cluster, this);
   }
 
   get copies(): DiskCopy[] {
     return [...this.#slots.values()];
+  }
+
+  /** Takes a copy that no drawn one replaces. */
+  add(machine: Machine): void {
+    this.#fill(-1 - this.#slots.size, machine, 'step of the script');
   }
 
   /** A later cluster, and a clone, use the same groups and indexes for other states. */
@@ -230,7 +243,7 @@ export class CopyTaker {
     }
   }
 
-  #fill(slot: number, machine: Machine, step: Step): void {
+  #fill(slot: number, machine: Machine, step: Step | 'step of the script'): void {
     const { world } = this.#cluster;
     const commits = this.#commits;
     const node = this.#progressOf(machine);

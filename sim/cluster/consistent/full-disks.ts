@@ -2,20 +2,26 @@
 
 import { FREE_BYTES } from '../../../src/base/disk/free-space.ts';
 import { problemsOf } from '../../../src/base/pure/problems/list.ts';
+import { metadataDatabaseOf } from '../../../src/cluster/catalog/names.ts';
 import { leaveFree, NO_BLOBS_BYTES } from '../blobs/full-disks.ts';
 import { blobFilesOf } from '../blobs/model.ts';
-import { unlink, upload } from '../blobs/programs.ts';
-import type { Machine } from '../machine.ts';
+import { append as appendTo, unlink, upload } from '../blobs/programs.ts';
+import { DATA, type Machine } from '../machine.ts';
 import { commit } from '../recovery/volume.ts';
 import { append } from '../rows.ts';
 import { STATE_LOST } from './copies.ts';
+import { missFileCommits, UPKEEP_MS } from './gates.ts';
 import type { LagScene } from './lags.ts';
 
 /** A node with this much free space keeps no history, and still takes all writes. */
 const NO_HISTORY_BYTES = FREE_BYTES.files + 8 * 1_048_576;
 
-/** Within this time, a node makes its checkpoints and collects its garbage. */
-const UPKEEP_MS = 70_000;
+const LARGE_FILE_BYTES = 600_000;
+
+/** A file of this size is stored in the metadata, and not in a blob. */
+const SMALL_FILE_BYTES = 20_000;
+
+const BEHIND = 'behind-for-room';
 
 /** The short node refuses uploads and takes rows. The other two are a majority without it. */
 export async function spareShortNode(lags: LagScene): Promise<void> {
@@ -46,10 +52,39 @@ export async function needShortNode(lags: LagScene): Promise<void> {
   await expectCommits(lags, () => lags.write(commit('a.db'), upload('large'), commit('b.db')));
   third.start();
   await leaveFree(scene, [laggard], Infinity);
-  const problems = problemsOf(scene.partsOf(laggard).logger);
-  await scene.expectSoon(`${laggard.id} has caught up, and still reports a lost state`, () =>
-    problems.current().every(({ kind }) => kind !== STATE_LOST),
+  await expectNoProblem(lags);
+}
+
+/** The node has no room for a snapshot beside its old state. It stays behind, and says so. */
+export async function stayBehind(lags: LagScene): Promise<void> {
+  const { scene, laggard } = lags;
+  await refuseSnapshot(lags);
+  await scene.world.sleep(UPKEEP_MS);
+  if (hasProblem(lags, STATE_LOST) || !hasProblem(lags, BEHIND))
+    scene.world.violate('recovery', `${laggard.id} does not stay behind, and nobody needs it`);
+  lags.copyDisk();
+  await leaveFree(scene, [laggard], Infinity);
+  await expectNoProblem(lags);
+}
+
+/** Like `stayBehind`, but then another node fails. The pin must give way, so that writes go on. */
+export async function giveWay(lags: LagScene): Promise<void> {
+  const { scene, worker, laggard } = lags;
+  const third = scene.hosts.find((one) => one !== worker && one !== laggard) as Machine;
+  await refuseSnapshot(lags);
+  third.crash('power');
+  const endMs = scene.world.now + UPKEEP_MS;
+  // The problem lasts only until the snapshot is installed.
+  while (!hasProblem(lags, STATE_LOST) && scene.world.now < endMs) await scene.world.sleep(20);
+  if (!hasProblem(lags, STATE_LOST))
+    scene.world.violate('available', `a majority needs ${laggard.id}, and its pin stays`);
+  lags.copyDisk();
+  await scene.insist(worker, 'commit to the metadata', ({ db }) =>
+    db.database(metadataDatabaseOf('shop')).query('SELECT 1', [], { level: 'strong' }),
   );
+  await expectNoProblem(lags);
+  lags.copyDisk();
+  third.start();
 }
 
 /** All disks are full, and deleting a file frees its blobs on each, also after a lag. */
@@ -64,6 +99,44 @@ export async function deleteOnFullDisks(lags: LagScene): Promise<void> {
       `${machine.id} keeps the blobs of deleted files on a full disk`,
       () => blobFilesOf(machine).size === 0,
     );
+}
+
+/** The node sets a large SQLite file aside, and then lacks room for the snapshot of the metadata. */
+async function refuseSnapshot(lags: LagScene): Promise<void> {
+  const { scene, laggard } = lags;
+  await lags.write(commit('a.db', LARGE_FILE_BYTES));
+  await scene.pause(5000);
+  {
+    using _metadata = lags.starve('metadata');
+    for (let at = 0; at < 8; at++) await lags.write(appendTo(`small-${at}`, SMALL_FILE_BYTES));
+    await missFileCommits(lags);
+    fillAroundPin(lags);
+  }
+  await scene.expectSoon(`${laggard.id} does not report ${BEHIND}`, () => hasProblem(lags, BEHIND));
+  scene.world.count('consistent: nodes behind for room');
+}
+
+/** Another program takes all room for snapshots, and whatever is freed outside `pinned`. */
+function fillAroundPin({ scene, laggard: { disk } }: LagScene): void {
+  const counts = (path: string): boolean => path.startsWith(`${DATA}/pinned/`);
+  const pinnedBytes = disk
+    .files()
+    .filter(counts)
+    .reduce((sum, path) => sum + (disk.find(path)?.size ?? 0), 0);
+  scene.world.space.wasShort = true;
+  disk.capacity = { bytes: pinnedBytes + FREE_BYTES.temporary, counts };
+}
+
+function expectNoProblem(lags: LagScene): Promise<void> {
+  return lags.scene.expectSoon(
+    `${lags.laggard.id} could catch up, and still reports a problem of its pin`,
+    () => !hasProblem(lags, STATE_LOST) && !hasProblem(lags, BEHIND),
+  );
+}
+
+function hasProblem({ scene, laggard }: LagScene, kind: string): boolean {
+  const problems = problemsOf(scene.partsOf(laggard).logger).current();
+  return problems.some((one) => one.kind === kind);
 }
 
 async function expectCommits(lags: LagScene, work: () => Promise<void>): Promise<void> {

@@ -2,7 +2,9 @@
 
 import { must } from '../../../src/base/pure/assert.ts';
 import { CleanupStack } from '../../../src/base/pure/cleanup-stack.ts';
+import type { GroupId } from '../../../src/base/pure/ids.ts';
 import type { DatabaseRecord } from '../../../src/cluster/catalog/records.ts';
+import { volumeOf } from '../../../src/cluster/catalog/volume-rules.ts';
 import type { AttachScene } from '../attach/scene.ts';
 import { type Program, upload } from '../blobs/programs.ts';
 import type { Machine } from '../machine.ts';
@@ -11,6 +13,8 @@ import { starve } from '../recovery/starve.ts';
 import { readSubject, SUBJECTS, Subjects, VOLUMES } from '../recovery/subjects.ts';
 import { commit } from '../recovery/volume.ts';
 import { fileWith, upload as uploadOf } from '../rows.ts';
+import { isFile } from './catch-ups.ts';
+import { copyDisk } from './copies.ts';
 
 /** What the node misses besides writes. */
 export type MissedOperation = 'file load' | 'fork' | 'restore' | 'large commit' | 'undrop' | 'load';
@@ -105,6 +109,34 @@ export class LagScene implements Disposable {
     await world.sleep(CAUGHT_UP_MS);
   }
 
+  /** Returns the groups of a part of the volume. */
+  groupsOf(part: 'metadata' | 'files'): GroupId[] {
+    return this.#records()
+      .filter((one) => volumeOf(one) === 'shop' && isFile(one) === (part === 'files'))
+      .map(({ id }) => id);
+  }
+
+  /** Keeps the entries of a part of the volume from the node, until the result is disposed. */
+  starve(part: 'metadata' | 'files'): Disposable {
+    const groups = this.groupsOf(part);
+    return starve(this.laggard, (group) => groups.includes(group));
+  }
+
+  /** Loads the database of one SQLite file. Nobody may hold the volume. */
+  async loadFile(machine: Machine): Promise<void> {
+    const file = this.#records().find(({ name }) => name?.includes('loaded') === true);
+    const name = must(file?.name ?? undefined, () => 'loaded.db has no database');
+    const rows = this.scene.draw.between(1, 50);
+    await this.scene.insist(machine, `load ${name}`, ({ db }) =>
+      db.databases.load(name, uploadOf(fileWith(rows))),
+    );
+  }
+
+  /** Has the node's disk recovered as it is now, when the story has ended. */
+  copyDisk(): void {
+    copyDisk(this.scene.cluster, this.laggard);
+  }
+
   [Symbol.dispose](): void {
     this.#taking[Symbol.dispose]();
   }
@@ -157,14 +189,7 @@ export class LagScene implements Disposable {
           });
         });
       case 'file load':
-        return await this.#manage('load a file of shop', async (machine) => {
-          const file = this.#records().find(({ name }) => name?.includes('loaded') === true);
-          const name = must(file?.name ?? undefined, () => 'loaded.db has no database');
-          const rows = this.scene.draw.between(1, 50);
-          await this.scene.insist(machine, `load ${name}`, ({ db }) =>
-            db.databases.load(name, uploadOf(fileWith(rows))),
-          );
-        });
+        return await this.#manage('load a file of shop', (machine) => this.loadFile(machine));
     }
   }
 

@@ -8,10 +8,30 @@ import type { Plan } from '../plan.ts';
 import { SHORT_LOGS } from '../recovery/cases.ts';
 import { VOLUME_STORIES } from '../stories/volumes.ts';
 import { type PlanChanges, type Story, variant } from '../story.ts';
-import { deleteOnFullDisks, needShortNode, spareShortNode } from './full-disks.ts';
+import {
+  deleteOnFullDisks,
+  giveWay,
+  needShortNode,
+  spareShortNode,
+  stayBehind,
+} from './full-disks.ts';
+import {
+  leaveIdle,
+  missDeletedBlob,
+  outrunFiles,
+  outrunMetadata,
+  replaceFiles,
+  retireGroups,
+} from './gates.ts';
 import { type Lag, LagScene, type MissedOperation } from './lags.ts';
 
 const COPIED: Partial<Plan> = { recoveries: 4, losses: 0, skipsViews: true };
+
+/** The script chooses the moment of its copies. */
+const AIMED: Partial<Plan> = { ...SHORT_LOGS, recoveries: 1, hasArchive: false };
+
+/** Only the pin keeps an earlier state. */
+const NO_HISTORY: Partial<Plan> = { historyBytesMax: 0 };
 
 const MISSED: readonly MissedOperation[] = [
   'file load',
@@ -34,9 +54,7 @@ export const CONSISTENT_STORIES: readonly Story[] = [
   ...MISSED.map((missed) =>
     lagStory(`missed-${missed.replace(' ', '-')}`, (lags) => lags.lag({ missed }), anyLogs),
   ),
-  lagStory('no-history', (lags) => lags.lag(drawLag(lags, MISSED_LOADS)), anyLogs, {
-    historyBytesMax: 0,
-  }),
+  lagStory('no-history', (lags) => lags.lag(drawLag(lags, MISSED_LOADS)), anyLogs, NO_HISTORY),
   lagStory('history-off', (lags) => lagWithWindow(lags, 0), anyLogs),
   lagStory('after-window', (lags) => lagWithWindow(lags, 1000), anyLogs),
   lagStory('witness', (lags) => lags.lag(drawLag(lags, MISSED)), anyLogs, {
@@ -46,6 +64,14 @@ export const CONSISTENT_STORIES: readonly Story[] = [
   lagStory('full-disk/spared', spareShortNode, anyLogs),
   lagStory('full-disk/needed', needShortNode),
   lagStory('full-disk/deletions', deleteOnFullDisks, anyLogs),
+  lagStory('full-disk/behind', stayBehind, AIMED, NO_HISTORY),
+  lagStory('full-disk/gives-way', giveWay, AIMED, NO_HISTORY),
+  lagStory('aimed/checkpoint', outrunMetadata, AIMED, NO_HISTORY),
+  lagStory('aimed/snapshot', replaceFiles, AIMED, NO_HISTORY),
+  lagStory('aimed/retirement', retireGroups, AIMED, NO_HISTORY),
+  lagStory('aimed/collection', outrunFiles, AIMED, NO_HISTORY),
+  lagStory('aimed/deleted-blob', missDeletedBlob, AIMED),
+  lagStory('aimed/idle', leaveIdle, AIMED),
   applicationStory('strict', 'volume'),
   applicationStory('fsync', 'volume/fsync'),
 ];

@@ -1,0 +1,54 @@
+import type { Bug } from '../bug.ts';
+
+const PINS = 'volume/pin/pins.ts';
+const VOLUME_PIN = 'volume/pin/volume-pin.ts';
+
+/** Deliberate bugs of the pin, and of the plan that relies on it, by name. */
+export const CONSISTENT_BUGS: Readonly<Record<string, Bug>> = {
+  'consistent: a checkpoint passes the pin': {
+    story: 'consistent/aimed/checkpoint',
+    edits: [[PINS, 'else yield* this.#admitCheckpoint(record, mark);', '']],
+  },
+  'consistent: a snapshot passes the pin': {
+    story: 'consistent/aimed/snapshot',
+    edits: [[PINS, 'record === undefined || !pin || pin.isGivenUp', 'true']],
+  },
+  'consistent: a retirement passes the pin': {
+    story: 'consistent/aimed/retirement',
+    edits: [[PINS, 'if (!this.#upkeep.mayNeed(record)) return retire();', 'return retire();']],
+  },
+  'consistent: the collection of blobs passes the pin': {
+    story: 'consistent/aimed/collection',
+    edits: [[PINS, 'if (!pin) return;', 'return;']],
+  },
+  'consistent: the search ignores missing blobs': {
+    story: 'consistent/aimed/deleted-blob',
+    edits: [['node/recovery/volume-search.ts', 'blobs.filter(isMissing)', '[]']],
+  },
+  'consistent: an idle volume gets no note': {
+    story: 'consistent/aimed/idle',
+    edits: [[VOLUME_PIN, 'if (read === null) return;', 'return;']],
+  },
+  'consistent: groups that are set aside are released without a proof': {
+    story: 'consistent/aimed/snapshot',
+    edits: [
+      [
+        VOLUME_PIN,
+        'if (sample === null || (',
+        'if (this.frozen.size === 0) await this.setAside.release(); if (sample === null || (',
+      ],
+    ],
+  },
+  'consistent: the pin never gives way': {
+    story: 'consistent/full-disk/gives-way',
+    edits: [['volume/pin/upkeep.ts', 'await this.room.isNeeded(group)', 'false']],
+  },
+  'consistent: the pin gives way without need': {
+    story: 'consistent/full-disk/behind',
+    edits: [['volume/pin/upkeep.ts', 'await this.room.isNeeded(group)', 'true']],
+  },
+  'consistent: the longer log wins, whatever its digests': {
+    story: 'survivor/two-pasts/node',
+    edits: [['node/recovery/pasts.ts', 'archivedEnd.digest === end.digest', 'true']],
+  },
+};
