@@ -3,6 +3,7 @@
 import { parentOf, replaceFile } from '../../base/disk/replace-file.ts';
 import { must } from '../../base/pure/assert.ts';
 import { decodeText, encodeText } from '../../base/pure/bytes.ts';
+import { nullIf } from '../../base/system/failures.ts';
 import { groupOf } from '../../cluster/archive/manifest.ts';
 import { damageOf } from '../../cluster/archive/reader.ts';
 import { salvage } from '../../cluster/archive/salvage.ts';
@@ -93,6 +94,8 @@ export async function copyBlobs(
   const source = node.blobs.ofVolume(from);
   const target = node.blobs.ofVolume(to);
   for (const ref of liveBlobsIn(metadata)) {
+    // After a power loss, the header of a blob may lag behind its content.
+    if (!source.has(ref)) await source.fetch(ref).catch(nullIf('not-kept'));
     if (!source.has(ref)) continue;
     const stored = source.files.read(ref.id, { from: 0, to: ref.length });
     await target.put({ ref, from: 0, stored });
