@@ -60,6 +60,8 @@ export interface OwnSubject extends Subject {
   readonly group: GroupId;
   /** A text says why there is none. Nothing is known to be lost of an `unfinished` volume. */
   readonly state: ConsistentState | 'not received' | 'unusable' | 'unfinished';
+  /** Set if the first start takes back a decided restore of the volume, for lack of its copies. */
+  readonly losesRestore?: true;
 }
 
 /** One of two pasts. */

@@ -37,7 +37,12 @@ export async function findOwnSubjects(kept: KeptGroups): Promise<OwnSubject[]> {
     const volume = metadataVolumeOf(settings);
     if (volume !== null) {
       const state = await finder.ofVolume(record, byVolume.get(volume) ?? []);
-      subjects.push({ kind: 'volume', name: volume, lineage, group, state });
+      // A decided operation would have ended the group, if the node had its copies.
+      const losesRestore = survivor.found.catalog.operations.some(
+        ({ phase, old, made }) => phase === 'decided' && old === group && made !== null,
+      );
+      const subject = { kind: 'volume', name: volume, lineage, group, state } as const;
+      subjects.push({ ...subject, ...(losesRestore && { losesRestore }) });
     } else if (settings.volume === undefined) {
       const state = await finder.ofDatabase(record, byLineage.get(lineage) ?? []);
       subjects.push({ kind: 'database', name: String(record.name), lineage, group, state });

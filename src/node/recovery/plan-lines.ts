@@ -51,8 +51,9 @@ export function linesOf({ own, comparison, keepsUnproven }: RecoveryPlan): PlanL
 
 /** Returns what becomes of a subject that comes from the node. */
 export function ownOutcomeOf(subject: OwnSubject, keepsUnproven: boolean): Outcome {
-  const { kind, name, state } = subject;
-  if (typeof state !== 'string') return isPresent(state) ? 'continues' : 'goes back';
+  const { kind, name, state, losesRestore = false } = subject;
+  if (typeof state !== 'string')
+    return isPresent(state) && !losesRestore ? 'continues' : 'goes back';
   if (kind === 'volume') return keepsUnproven && state !== 'unfinished' ? 'unproven' : 'left out';
   if (state === 'unusable') return 'left out';
   return name === MAIN ? 'empty' : 'dropped';
@@ -70,7 +71,8 @@ function ownLineOf(subject: OwnSubject, keepsUnproven: boolean): PlanLine {
   if (typeof state === 'string')
     return { kind, name, outcome, time: null, states: [], givenUp: [LACKS[state]] };
   const states = state.states.map(({ group, index }) => ({ group, index }));
-  const later = state.states[0].group === group ? 'later writes' : 'its last load, restore or fork';
+  const hasLastGroup = state.states[0].group === group && subject.losesRestore !== true;
+  const later = hasLastGroup ? 'later writes' : 'its last load, restore or fork';
   const givenUp = outcome === 'continues' ? [] : [`${later}, which this node has only in part`];
   return { kind, name, outcome, time: timeOf(stateIn(subject)?.clockMs ?? 0), states, givenUp };
 }
