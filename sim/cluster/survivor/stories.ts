@@ -22,13 +22,10 @@ const ARCHIVED: Partial<Plan> = {
   retentionMs: 3_600_000,
 };
 
-/** The archive begins with a state whose log no longer leads back to that of the survivor. */
-const NO_PAST: Partial<Plan> = { ...SHORT_LOGS, historyBytesMax: 0 };
-
 /** The stories in which a survivor lacks a part of the archive's past. */
 export const SURVIVOR_STORIES: readonly Story[] = [
   variant({ plan: drawPaced, script: tellLateArchive }, 'survivor/late-archive', ARCHIVED, (draw) =>
-    draw.pick([{}, NO_PAST]),
+    draw.pick([{}, SHORT_LOGS]),
   ),
   ...(['node', 'archive'] as const).map((prefer) =>
     storyOf(`survivor/two-pasts/${prefer}`, (scene) => tellTwoPasts(scene, prefer), {
@@ -50,10 +47,10 @@ async function tellLateArchive(cluster: Cluster, states: States): Promise<void> 
   const steps = new ScriptSteps(cluster, states, new Faults(cluster));
   const other = steps.catalogLeader;
   const survivor = steps.otherThan(other);
+  await steps.insist(other, 'write', ({ db }) => append(db, 11, false));
   await steps.pause(3000);
   await survivor.stop();
-  for (let id = steps.draw.pick([1, 10]); id < 10; id++)
-    await steps.insist(other, 'write', ({ db }) => append(db, id, false));
+  if (world.plan.compactBytes === SHORT_LOGS.compactBytes) await cutPast(steps, other);
   bucket.isDown = false;
   await steps.insist(other, 'write', ({ db }) => append(db, 10, false));
   await steps.pause(30_000);
@@ -80,6 +77,21 @@ async function tellLateArchive(cluster: Cluster, states: States): Promise<void> 
   const takeover = async (): Promise<string | null> =>
     (await bucket.read()).manifest.cluster === owner ? 'the archive is not taken over' : null;
   world.violate('archive', await world.eventually(60_000, takeover));
+}
+
+/** Writes, and deletes the history. The archive then has no log that leads to the survivor's state. */
+async function cutPast(steps: ScriptSteps, writer: Machine): Promise<void> {
+  for (let id = 1; id < 10; id++)
+    await steps.insist(writer, 'write', ({ db }) => append(db, id, false));
+  await steps.pause(3000);
+  for (const machine of steps.cluster.members.filter(({ running }) => running !== null)) {
+    const { node, agent } = steps.partsOf(machine);
+    await machine.ask(() => {
+      for (const group of agent.catalog.databases.keys())
+        node.history.giveUp(group, 'the disk is full');
+      return Promise.resolve();
+    });
+  }
 }
 
 /** Starts a recovered node. Returns why it has exited, or null once its recovery has ended. */
