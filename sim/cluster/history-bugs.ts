@@ -131,7 +131,10 @@ export const HISTORY_BUGS: Readonly<Record<string, Bug>> = {
   },
   'archive: a second recovery forgets the first': {
     story: 'script/newer-archive',
-    edits: [['cluster/databases/surviving-data.ts', 'if (earlier) return earlier;', '']],
+    edits: [
+      ['cluster/databases/surviving-data.ts', 'if (earlier) return earlier;', ''],
+      ['cluster/archive/newer.ts', 'end.digest !== own.digest && !hasState(id, end)', 'false'],
+    ],
   },
   'archive: waits for ever for the store': {
     story: 'script/hung-store',

@@ -25,6 +25,10 @@ export const CONSISTENT_BUGS: Readonly<Record<string, Bug>> = {
     story: 'consistent/aimed/deleted-blob',
     edits: [['node/recovery/volume-search.ts', 'blobs.filter(isMissing)', '[]']],
   },
+  'consistent: the search ignores groups that are set aside': {
+    story: 'consistent/aimed/snapshot',
+    edits: [['node/recovery/kept-groups.ts', 'this.pinned.rows.has(group)', 'false']],
+  },
   'consistent: an idle volume gets no note': {
     story: 'consistent/aimed/idle',
     edits: [[VOLUME_PIN, 'if (read === null) return;', 'return;']],
@@ -35,7 +39,7 @@ export const CONSISTENT_BUGS: Readonly<Record<string, Bug>> = {
       [
         VOLUME_PIN,
         'if (sample === null || (',
-        'if (this.frozen.size === 0) await this.setAside.release(); if (sample === null || (',
+        'if (!this.hasFrozen) await this.setAside.release(); if (sample === null || (',
       ],
     ],
   },

@@ -4,7 +4,7 @@
  */
 
 import { TOPIC } from '../../../src/replication/replica/topics.ts';
-import { unlink, upload } from '../blobs/programs.ts';
+import { append, unlink, upload } from '../blobs/programs.ts';
 import { starve, starveWhile } from '../recovery/starve.ts';
 import { commit } from '../recovery/volume.ts';
 import type { LagScene } from './lags.ts';
@@ -42,10 +42,11 @@ export async function replaceFiles(lags: LagScene): Promise<void> {
   lags.copyDisk();
 }
 
-/** Lets the node miss commits of the SQLite files, and then get their snapshots. */
+/** Lets the node miss commits of the whole volume, and then get snapshots of the SQLite files. */
 export async function missFileCommits(lags: LagScene): Promise<void> {
   {
     using _files = lags.starve('files');
+    await lags.write(append('note', 100));
     for (let round = 0; round < 6; round++) await lags.write(commit('a.db'), commit('b.db'));
     await lags.scene.holderOf('shop')?.release();
     await lags.scene.world.sleep(UPKEEP_MS);

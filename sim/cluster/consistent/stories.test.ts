@@ -6,5 +6,7 @@ import { test } from 'node:test';
 import { checkStories } from '../search/checks.suite.ts';
 
 test('the disk of a node that is behind gives a whole state, and the printed one', async () => {
-  assert.match(await checkStories('consistent/'), /consistent: copies while behind/);
+  const counts = await checkStories('consistent/');
+  assert.match(counts, /consistent: copies while behind/);
+  assert.match(counts, /consistent: volumes whose pin gave way/);
 });

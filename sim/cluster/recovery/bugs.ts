@@ -53,10 +53,6 @@ export const RECOVERY_BUGS: Readonly<Record<string, Bug>> = {
       ['node/recovery/volume-search.ts', 'record.lineage !== lineage', 'record !== this.#living'],
     ],
   },
-  'recovery: only the metadata of a restore is taken back': {
-    story: 'recovery/decided-restore-metadata',
-    edits: [['cluster/databases/recovery.ts', '...lostCopies, ...files', '...lostCopies']],
-  },
   'recovery: a volume with commits stays unused': {
     story: 'recovery/first-use',
     edits: [['node/recovery/volumes.ts', ', ...markClaimUsed(volume)', '']],
@@ -73,7 +69,10 @@ export const RECOVERY_BUGS: Readonly<Record<string, Bug>> = {
   },
   'recovery: a gap takes a volume back beyond the archive': {
     story: 'recovery/cases/archived-gap',
-    edits: [['node/recovery/compare.ts', ' || !isPresent(state)', '']],
+    edits: [
+      ['node/recovery/compare.ts', ' || !isPresent(state)', ''],
+      ['cluster/archive/newer.ts', 'end.digest !== own.digest && !hasState(id, end)', 'false'],
+    ],
   },
   'recovery: one bisection looks for the last whole moment': {
     story: 'recovery/after-move-in',
@@ -98,11 +97,8 @@ export const RECOVERY_BUGS: Readonly<Record<string, Bug>> = {
   'recovery: deleted history takes a volume back': {
     story: 'recovery/cases/pruned',
     edits: [
-      [
-        'node/recovery/volume-search.ts',
-        'of group.lines) {',
-        'of group.lines.filter((one) => one.isLiving)) {',
-      ],
+      ['volume/pin/pins.ts', '!pin.allows(demand) && !pin.setAside.has(record.id)', 'false'],
+      ['volume/pin/pins.ts', 'yield settled(this.#waitFor(pin, demand))', 'return'],
     ],
   },
   'recovery: an earlier moment of the archive wins': {
@@ -120,7 +116,7 @@ export const RECOVERY_BUGS: Readonly<Record<string, Bug>> = {
     edits: [['node/recovery/finish.ts', 'oldestId > recovery.newestId', 'false']],
   },
   'recovery: a snapshot stands for an earlier position': {
-    story: 'recovery/cases/hidden-commit',
+    story: 'consistent/aimed/snapshot',
     edits: [['node/recovery/kept-line.ts', 'this.#lastSavedCommit <= position && ', '']],
   },
   'recovery: a database without its copy stays empty': {

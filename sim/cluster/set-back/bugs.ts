@@ -10,7 +10,7 @@ export const SET_BACK_BUGS: Readonly<Record<string, Bug>> = {
   },
   'set-back: writes wait for an unreachable archive': {
     story: 'set-back/unreachable',
-    edits: [[WATCH, 'within(clock, WAIT_MS, promise)', 'within(clock, 1e6, promise)']],
+    edits: [[WATCH, 'scope.after(WAIT_MS,', 'scope.after(1e6,']],
   },
   'set-back: only the writer refuses': {
     story: 'set-back/refusal',

@@ -50,7 +50,7 @@ export const SUCCESSION_BUGS: Readonly<Record<string, Bug>> = {
   },
   'succession: a node stops before its takeover': {
     story: 'succession/brief',
-    edits: [['cluster/archive/service.ts', 'leftMs > 0', 'false']],
+    edits: [['cluster/archive/service.ts', 'leftMs <= 0', 'true']],
   },
   'succession: a restart forgets a trial': {
     story: 'succession/trial',
