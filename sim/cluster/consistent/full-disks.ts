@@ -101,7 +101,7 @@ export async function deleteOnFullDisks(lags: LagScene): Promise<void> {
     );
 }
 
-/** The node sets a large SQLite file aside, and then lacks room for the snapshot of the metadata. */
+/** The node sets a large SQLite file aside, and then lacks room for the metadata's snapshot. */
 async function refuseSnapshot(lags: LagScene): Promise<void> {
   const { scene, laggard } = lags;
   await lags.write(commit('a.db', LARGE_FILE_BYTES));

@@ -50,7 +50,7 @@ export async function recoverMixed(scene: AttachScene): Promise<void> {
     await scene.hold(survivor, volume, { wait: true });
 }
 
-/** The survivor has lost a SQLite file and its history. The volume is left out, and keeps the rest. */
+/** The survivor has lost a SQLite file and its history. The volume must be left out. */
 export async function recoverDamaged(scene: AttachScene): Promise<void> {
   const { cluster, world } = scene;
   await scene.create('shop');

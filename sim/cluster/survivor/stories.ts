@@ -79,7 +79,7 @@ async function tellLateArchive(cluster: Cluster, states: States): Promise<void> 
   world.violate('archive', await world.eventually(60_000, takeover));
 }
 
-/** Writes, and deletes the history. The archive then has no log that leads to the survivor's state. */
+/** Writes, and deletes the history. No log of the archive then leads to the survivor's state. */
 async function cutPast(steps: ScriptSteps, writer: Machine): Promise<void> {
   for (let id = 1; id < 10; id++)
     await steps.insist(writer, 'write', ({ db }) => append(db, id, false));
