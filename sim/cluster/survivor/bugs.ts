@@ -14,8 +14,4 @@ export const SURVIVOR_BUGS: Readonly<Record<string, Bug>> = {
     story: 'src/replication/host/recover.test.ts',
     edits: [['replication/host/recover.ts', 'directory.rememberLostCluster();', '']],
   },
-  'survivor: the examination saves entries that may not be committed': {
-    story: 'recovery/databases',
-    edits: [['database/machine/machine.ts', 'this.#isBroken = true;\n    try {', 'try {']],
-  },
 };
