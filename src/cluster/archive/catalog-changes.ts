@@ -48,7 +48,10 @@ export function changeTo(manifest: Manifest, goal: Goal): CatalogChange {
   const isOwn = manifest.cluster === cluster;
   const follows = isOwn ? null : manifest.cluster;
   // What ended before a takeover is in the archive under the earlier cluster.
-  const takeover = { sinceMs: follows === null ? manifest.takenMs : timeMs, lastRow: Infinity };
+  const takeover: Start = {
+    sinceMs: follows === null ? manifest.takenMs : timeMs,
+    lastRow: Infinity,
+  };
   const start = follows !== null || manifest.takenMs > 0 ? (goal.start ?? takeover) : null;
   const startMs = start?.sinceMs ?? null;
   for (const key of keysToCompare(manifest, goal)) {
