@@ -129,9 +129,8 @@ export class RecoveryJudge {
   }
 
   #judgeMissing(subject: Subject): Verdict {
-    const { lives, lineage, floor, line } = subject;
-    const drops = this.#versions.matching(lives, ABSENT);
-    if (drops.some((drop) => isNoOlder(drop, floor))) return 'that were dropped';
+    const { lineage, floor, line } = subject;
+    if (this.#wasDropped(subject)) return 'that were dropped';
     if (floor?.exists === true) return { kind: 'gone', text: 'was whole, and is gone' };
     const isListed = this.#copy.ownCatalog.databases
       .values()
@@ -142,9 +141,14 @@ export class RecoveryJudge {
     return subject.hasGivenWay ? 'whose pin gave way' : 'that were never whole';
   }
 
+  #wasDropped({ lives, floor }: Subject): boolean {
+    return this.#versions.matching(lives, ABSENT).some((drop) => isNoOlder(drop, floor));
+  }
+
   #judgeLeftOut(subject: Subject, { mount, content }: FoundDatabase): Verdict {
     const outcome = subject.line?.outcome;
-    if (subject.floor?.exists === true)
+    // The node may have applied a drop, and lack the copy with which that was undone.
+    if (subject.floor?.exists === true && !this.#wasDropped(subject))
       return { kind: 'gone', text: `was whole, and is ${outcome}` };
     if (outcome === 'left out' && mount === 'mounted')
       return { kind: 'a false plan', text: 'is left out, and can be mounted' };

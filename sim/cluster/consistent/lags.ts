@@ -143,7 +143,9 @@ export class LagScene implements Disposable {
 
   async #fallBehind(): Promise<Disposable> {
     const { world, draw } = this.scene;
-    const cause = draw.pick(CAUSES);
+    // Beside a witness, a copy waits for the other voter for as long as that one answers.
+    const hasWitness = world.plan.roles.includes('witness');
+    const cause = draw.pick(CAUSES.filter((one) => one !== 'starve' || !hasWitness));
     world.note('script', `${this.laggard.id} falls behind: ${cause}`);
     if (cause === 'slow link') return this.#slowLinks(10);
     if (cause === 'starve') return starve(this.laggard, () => draw.percent(50));

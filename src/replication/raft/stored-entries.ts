@@ -30,6 +30,10 @@ export class PackedEntries implements StoredEntries {
     this.#log = log;
   }
 
+  get isTaken(): boolean {
+    return this.#log === null;
+  }
+
   get length(): number {
     return this.#log === null ? this.#outline.length : this.#log.last - this.#log.start.index;
   }
@@ -76,6 +80,11 @@ export function openLog(start: Position, entries: StoredEntries, memory?: LogMem
   if (entries instanceof PackedEntries)
     return must(entries.take(), () => `The log after entry ${start.index} was opened before`);
   return new Log({ index: start.index, term: start.term }, [...entries], memory);
+}
+
+/** Whether only the last entry of each kind is left, because the group has opened or gone. */
+export function isOutline(entries: StoredEntries): boolean {
+  return entries instanceof PackedEntries && entries.isTaken;
 }
 
 /** Frees the memory and the files of entries, unless their group has opened them. */

@@ -10,6 +10,7 @@ import { stateOf } from '../../database/state/metadata.ts';
 import { endOf } from '../../replication/host/groups/sleep.ts';
 import type { RestoredGroup } from '../../replication/host/node-ports.ts';
 import type { Entry, Index } from '../../replication/raft/entry.ts';
+import { isOutline } from '../../replication/raft/stored-entries.ts';
 import { readStateFile } from '../../sqlite/pages/state-increments.ts';
 import type { StateMark } from '../../sqlite/pages/state-record.ts';
 
@@ -153,7 +154,10 @@ export class LocalGroups {
   #logOf(group: GroupId): LocalLog {
     const { host, storage } = this.#node.opened;
     const hosted = host.groups.all.get(group);
-    if (hosted === undefined) return storedLog(storage.restored(group));
+    if (hosted === undefined) {
+      const log = storage.restored(group);
+      return storedLog(log !== null && isOutline(log.entries) ? null : log);
+    }
     if (hosted.open === null) return storedLog(hosted.log);
     const { core } = hosted.open.group.replica;
     const { first, last, commit, durable } = core.status();
