@@ -17,6 +17,16 @@ export const CONSISTENT_BUGS: Readonly<Record<string, Bug>> = {
     story: 'consistent/aimed/retirement',
     edits: [[PINS, 'if (!this.#upkeep.mayNeed(record)) return retire();', 'return retire();']],
   },
+  'consistent: a volume counts as dropped until the node holds its new metadata': {
+    story: 'consistent/missed-restore',
+    edits: [
+      [
+        VOLUME_PIN,
+        'return this.#records.metadata;',
+        'return this.#parts.agent.named.get(metadataDatabaseOf(this.volume))?.record;',
+      ],
+    ],
+  },
   'consistent: the collection of blobs passes the pin': {
     story: 'consistent/aimed/collection',
     edits: [[PINS, 'if (!pin) return;', 'return;']],

@@ -48,7 +48,12 @@ interface Sample {
 /** The groups of a sample, each with its position. */
 type Placed = Map<GroupId, { readonly index: Index; readonly holding: Holding }>;
 
-type FileRecords = ReadonlyMap<DatabaseToken, DatabaseRecord>;
+/** The named groups of a volume, as they are in `of`. */
+interface VolumeRecords {
+  readonly of: Catalog['volumes'];
+  readonly metadata: DatabaseRecord | undefined;
+  readonly files: ReadonlyMap<DatabaseToken, DatabaseRecord>;
+}
 
 /** Proves states of a volume, and says which steps they allow. */
 export class VolumePin {
@@ -70,7 +75,7 @@ export class VolumePin {
   /** The last positions that were read, and since when the metadata has had them. */
   #read: { readonly key: string; readonly positions: Sample['positions'] } | null = null;
   #catchUpAt = Infinity;
-  #files: { readonly of: Catalog['volumes']; readonly records: FileRecords } | null = null;
+  #listed: VolumeRecords | null = null;
 
   constructor(parts: Parts & PinStorage, volume: string, setAside: SetAside) {
     this.#parts = parts;
@@ -78,8 +83,9 @@ export class VolumePin {
     this.setAside = setAside;
   }
 
+  /** It is the catalog's, because a node that is behind may not have begun to hold that group. */
   get metadata(): DatabaseRecord | undefined {
-    return this.#parts.agent.named.get(metadataDatabaseOf(this.volume))?.record;
+    return this.#records.metadata;
   }
 
   get isGivenUp(): boolean {
@@ -196,15 +202,17 @@ export class VolumePin {
   }
 
   #recordsWith(metadata: DatabaseRecord): DatabaseRecord[] {
-    return [metadata, ...this.#fileRecords.values()];
+    return [metadata, ...this.#records.files.values()];
   }
 
   /** Listing them walks the databases of all volumes, so the list is kept. */
-  get #fileRecords(): FileRecords {
+  get #records(): VolumeRecords {
     const { catalog } = this.#parts.agent;
-    if (this.#files?.of !== catalog.volumes)
-      this.#files = { of: catalog.volumes, records: recordsOf(catalog, this.volume) };
-    return this.#files.records;
+    if (this.#listed?.of === catalog.volumes) return this.#listed;
+    const name = metadataDatabaseOf(this.volume);
+    const metadata = catalog.volumes.values().find((record) => record.name === name);
+    this.#listed = { of: catalog.volumes, metadata, files: recordsOf(catalog, this.volume) };
+    return this.#listed;
   }
 
   async #advance(): Promise<void> {
@@ -281,7 +289,7 @@ export class VolumePin {
   /** Leaves out the databases that the catalog no longer has. */
   #place({ group, index: metadataIndex, positions }: Sample): Placed {
     const { groups } = this.#parts;
-    const records = this.#fileRecords;
+    const records = this.#records.files;
     const placed: Placed = new Map();
     const add = (record: DatabaseRecord | undefined, index: Index): void => {
       if (record !== undefined)
