@@ -16,12 +16,16 @@ import type {
 } from '../../cluster/databases/recovery-plan.ts';
 import { settingsAnew } from '../../cluster/history/publish.ts';
 import { scratchPathIn } from '../../replication/host/survivor.ts';
+import { JOURNAL_DEFAULTS } from '../../replication/journal/journal-options.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import { metadataVolumeOf } from '../../sqlite/request/database-settings.ts';
 import { isLost } from '../../volume/past/lost-files.ts';
 import type { KeptGroups, OpenedGroup } from './kept-groups.ts';
 import { copyPathIn, saveCopy } from './state-copies.ts';
 import { type FoundVolume, type LineState, VolumeSearch } from './volume-search.ts';
+
+/** The command and the first start may each begin a segment of the journal, beside a spare. */
+const NEW_SEGMENTS = 3;
 
 const NO_VOLUME = { sum: 0, isMovedIn: true };
 
@@ -48,9 +52,12 @@ export async function findOwnSubjects(kept: KeptGroups): Promise<OwnSubject[]> {
       subjects.push({ kind: 'database', name: String(record.name), lineage, group, state });
     }
   }
-  // The first start makes a database of each copy.
-  if (finder.copiedBytes > 0)
-    checkFreeSpace(survivor.ports.disk, kept.dataPath, finder.copiedBytes);
+  if (finder.copiedBytes > 0) {
+    const { disk, journal } = survivor.ports;
+    const journalBytes = NEW_SEGMENTS * (journal?.segmentBytes ?? JOURNAL_DEFAULTS.segmentBytes);
+    // The first start loads each copy, and makes a database of it.
+    checkFreeSpace(disk, kept.dataPath, journalBytes + 2 * finder.copiedBytes);
+  }
   return subjects;
 }
 
