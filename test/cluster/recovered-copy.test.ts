@@ -38,7 +38,7 @@ for (const { load, steps, recoveries } of [
     assert.deepEqual(await rows(await reopen(cluster), 'SELECT x FROM t'), [[7]]);
   });
 
-test('a node that lacks the copy of a load that has ended goes back, and continues above it', async (t) => {
+test('a node without the copy of an ended load goes back, and continues above it', async (t) => {
   await using cluster = await TestCluster.start(1);
   await stopWithoutCopy(t, cluster, [...HEADERS, ...finish(TOKEN, [])]);
   await recover(t, cluster, 0);

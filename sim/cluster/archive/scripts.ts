@@ -71,7 +71,7 @@ export async function tellShortWriters(cluster: Cluster): Promise<void> {
   for (const name of objects) bucket.damage(name, 'flip');
   bucket.damage('probe/progress', 'flip');
   let writers = 0;
-  do await changeRate(scene, 262_144);
+  do await changeRate(scene, 131_072);
   while (scene.status?.passAgeMs === undefined && ++writers < 30);
   scene.expect(writers > 0 && writers < 30, `a pass has needed ${writers + 1} writers`);
   await changeRate(scene, 1);

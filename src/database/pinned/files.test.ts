@@ -20,7 +20,9 @@ const NOTE: PinNote = { kind: 'state', group: 5, index: 21, positions: { x: 3, y
 
 /** Later releases must read these. */
 const GOLDEN = {
-  '5.json': String.raw`{"format":1,"id":5,"name":"a","lineage":2,"begins":7,"settings":"{\"volume\":\"v\"}","jumps":[[8,20]],"anchor":5}`,
+  '5.json':
+    String.raw`{"format":1,"id":5,"name":"a","lineage":2,"begins":7,` +
+    String.raw`"settings":"{\"volume\":\"v\"}","jumps":[[8,20]],"anchor":5}`,
   '2.note': '{"format":1,"kind":"state","group":5,"index":21,"positions":{"x":3,"y":null}}',
   '3.note': '{"format":1,"kind":"given up"}',
 };
