@@ -16,6 +16,7 @@ type DiskUser =
   | 'temporary'
   | 'rewrites'
   | 'undos'
+  | 'recovery'
   | 'writes';
 
 /**
@@ -46,12 +47,22 @@ export const FREE_BYTES: Readonly<Record<DiskUser, number>> = {
   rewrites: 48 * MEBIBYTE,
   /** Even the undos that were promised are deleted. */
   undos: 48 * MEBIBYTE,
+  /** A recovery is refused. It serves no clients, so it takes the place of `temporary`. */
+  recovery: 36 * MEBIBYTE,
   /**
    * Writes that add data are refused. This must hold all that is written between two checks of the
    * free space, at up to 64 MiB per second for each of the journal and the database.
    */
   writes: 32 * MEBIBYTE,
 };
+
+const recovering = new WeakSet<Disk>();
+
+/** Lowers the mark of `checkFreeSpace` on a disk to that of a recovery, until it is disposed of. */
+export function useRoomOfRecovery(disk: Disk): Disposable {
+  recovering.add(disk);
+  return { [Symbol.dispose]: () => void recovering.delete(disk) };
+}
 
 /**
  * Checks that writing `bytes` to `path` leaves enough free space for the journal and the databases.
@@ -60,8 +71,9 @@ export const FREE_BYTES: Readonly<Record<DiskUser, number>> = {
  */
 export function checkFreeSpace(disk: Disk, path: string, bytes: number): void {
   const free = disk.freeBytes(path);
-  if (free - bytes >= FREE_BYTES.temporary) return;
-  const needed = Math.ceil((bytes + FREE_BYTES.temporary) / MEBIBYTE);
+  const keptBytes = recovering.has(disk) ? FREE_BYTES.recovery : FREE_BYTES.temporary;
+  if (free - bytes >= keptBytes) return;
+  const needed = Math.ceil((bytes + keptBytes) / MEBIBYTE);
   const available = Math.floor(free / MEBIBYTE);
   const text = `${needed} MiB of free disk space is needed, but only ${available} MiB is available`;
   throw new QuorliteError('disk-full', text);

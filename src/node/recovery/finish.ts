@@ -4,6 +4,7 @@
  * work of an earlier attempt.
  */
 
+import { useRoomOfRecovery } from '../../base/disk/free-space.ts';
 import { must } from '../../base/pure/assert.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { Access } from '../../cluster/archive/encrypted-store.ts';
@@ -47,7 +48,8 @@ export async function finishRecovery(
   recovery: Recovery,
   access: Access | null,
 ): Promise<void> {
-  const { scope, logger } = given;
+  const { scope, logger, node } = given;
+  using _room = useRoomOfRecovery(node.opened.disk);
   const plan = must(recovery.plan, () => 'The recovery has no plan');
   const parts = {
     ...given,

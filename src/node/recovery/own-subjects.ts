@@ -17,15 +17,13 @@ import type {
 import { settingsAnew } from '../../cluster/history/publish.ts';
 import { scratchPathIn } from '../../replication/host/survivor.ts';
 import { JOURNAL_DEFAULTS } from '../../replication/journal/journal-options.ts';
+import { bytesOfTwoStarts } from '../../replication/journal/resume.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import { metadataVolumeOf } from '../../sqlite/request/database-settings.ts';
 import { isLost } from '../../volume/past/lost-files.ts';
 import type { KeptGroups, OpenedGroup } from './kept-groups.ts';
 import { copyPathIn, saveCopy } from './state-copies.ts';
 import { type FoundVolume, type LineState, VolumeSearch } from './volume-search.ts';
-
-/** The command and the first start may each begin a segment of the journal, beside a spare. */
-const NEW_SEGMENTS = 3;
 
 const NO_VOLUME = { sum: 0, isMovedIn: true };
 
@@ -54,7 +52,9 @@ export async function findOwnSubjects(kept: KeptGroups): Promise<OwnSubject[]> {
   }
   if (finder.copiedBytes > 0) {
     const { disk, journal } = survivor.ports;
-    const journalBytes = NEW_SEGMENTS * (journal?.segmentBytes ?? JOURNAL_DEFAULTS.segmentBytes);
+    const segmentBytes = journal?.segmentBytes ?? JOURNAL_DEFAULTS.segmentBytes;
+    // The command opens the journal, and the node opens it again.
+    const journalBytes = bytesOfTwoStarts(disk.freeBytes(kept.dataPath), segmentBytes);
     // The first start loads each copy, and makes a database of it.
     checkFreeSpace(disk, kept.dataPath, journalBytes + 2 * finder.copiedBytes);
   }

@@ -1,5 +1,6 @@
 /** Makes the plan of a recovery from a stopped node. It changes none of the node's files. */
 
+import { useRoomOfRecovery } from '../../base/disk/free-space.ts';
 import { must } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
@@ -51,6 +52,7 @@ export interface Planner {
 export async function plannerFor(survivor: Survivor, request: PlanRequest): Promise<Planner> {
   const { preference, acceptsLoss } = request;
   const { found, unfinished } = survivor;
+  using _room = useRoomOfRecovery(survivor.ports.disk);
   const kept = new KeptGroups(survivor);
   const { makePages, hasState } = kept;
   // An interrupted recovery may have replaced databases, but has kept copies of their states.
@@ -62,6 +64,7 @@ export async function plannerFor(survivor: Survivor, request: PlanRequest): Prom
     return survived && withDigests(survived, kept);
   };
   const withArchive = async (reader: Reader): Promise<Planned> => {
+    using _roomAgain = useRoomOfRecovery(survivor.ports.disk);
     const { manifest } = reader;
     const survived = must(
       survivedFor(manifest.cluster),

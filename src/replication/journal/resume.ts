@@ -10,7 +10,12 @@ import { firstGroupIsWhole, isWhole, scanSegment } from './scan.ts';
 import type { SegmentFile, SegmentFiles } from './segment-files.ts';
 
 /** With less free space than this many segments, a start leaves that space to the databases. */
-const FREE_SEGMENTS_MIN = 4;
+const FREE_SEGMENTS_MIN = 8;
+
+/** Returns the space that two starts in a row may take. Only the first can meet a torn write. */
+export function bytesOfTwoStarts(freeBytes: number, segmentBytes: number): number {
+  return freeBytes < FREE_SEGMENTS_MIN * segmentBytes ? segmentBytes : 2 * segmentBytes;
+}
 
 /** The newest segment, ready for more frames. All of its frames are durable. */
 export interface Resumed {
