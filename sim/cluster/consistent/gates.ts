@@ -57,6 +57,7 @@ export async function missFileCommits(lags: LagScene): Promise<void> {
 /** A load and a large commit end their old groups, and the node gets none of the new ones. */
 export async function retireGroups(lags: LagScene): Promise<void> {
   const { scene, laggard, subjects } = lags;
+  await lags.leadFromWorker();
   const { newestId } = scene.partsOf(laggard).agent.catalog;
   using _newGroups = starve(laggard, (group) => group > newestId);
   await lags.write(commit('a.db', 100_000));

@@ -122,6 +122,22 @@ export class LagScene implements Disposable {
     return starve(this.laggard, (group) => groups.includes(group));
   }
 
+  /**
+   * Lets the worker lead the catalog and all databases. An operation waits for its new group on
+   * these leaders, and no real fault keeps only that group's packets from a node.
+   */
+  async leadFromWorker(): Promise<void> {
+    const { scene, worker } = this;
+    await scene.insist(worker, 'lead the catalog', (running) =>
+      scene.states.partsOf(running).catalog.transferLeadership(worker.id, 1000),
+    );
+    for (const { name } of this.#records())
+      await scene.insist(worker, `lead ${name}`, async ({ node }) => {
+        const database = await node.databases.find(String(name));
+        await database.transferLeadership(worker.id, 1000);
+      });
+  }
+
   /** Loads the database of one SQLite file. Nobody may hold the volume. */
   async loadFile(machine: Machine): Promise<void> {
     const file = this.#records().find(({ name }) => name?.includes('loaded') === true);
@@ -148,7 +164,10 @@ export class LagScene implements Disposable {
     const cause = draw.pick(CAUSES.filter((one) => one !== 'starve' || !hasWitness));
     world.note('script', `${this.laggard.id} falls behind: ${cause}`);
     if (cause === 'slow link') return this.#slowLinks(10);
-    if (cause === 'starve') return starve(this.laggard, () => draw.percent(50));
+    if (cause === 'starve') {
+      await this.leadFromWorker();
+      return starve(this.laggard, () => draw.percent(50));
+    }
     if (cause === 'stop') await this.laggard.stop();
     else this.laggard.crash(cause);
     // The others may have to elect leaders.
