@@ -1,10 +1,14 @@
 import { silentLogger } from '../../src/base/pure/logger.ts';
 import { isOperational, nullIf } from '../../src/base/system/failures.ts';
 import type { Reader } from '../../src/cluster/archive/reader.ts';
-import { NO_PREFERENCE, type Side } from '../../src/cluster/databases/recovery-plan.ts';
+import {
+  type Preference,
+  type RecoveryPlan,
+  type Side,
+  stateIn,
+} from '../../src/cluster/databases/recovery-plan.ts';
 import { openSurvivor } from '../../src/cluster/databases/survivor.ts';
 import { decideRecovery } from '../../src/node/recovery/decision.ts';
-import { linesOf, type PlanLine } from '../../src/node/recovery/plan-lines.ts';
 import { plannerFor, usePlan } from '../../src/node/recovery/plan.ts';
 import type { RecoveryPurpose } from '../../src/replication/host/recover.ts';
 import type { Lifetime } from '../common/lifetime.ts';
@@ -20,9 +24,10 @@ type RecoverFlags = {
   readonly acceptsLoss: boolean;
   readonly archive?: Reader | null;
   readonly prefer?: Side;
+  readonly preferByName?: Preference['byName'];
   readonly isDryRun?: boolean;
   /** Gets each plan that the command prints. */
-  readonly onPlan?: (lines: readonly PlanLine[]) => void;
+  readonly onPlan?: (plan: RecoveryPlan) => void;
 };
 
 /** Loses all other machines, and recovers `machine`. */
@@ -37,7 +42,7 @@ export async function recover(
 
 /**
  * Like `recover`, but the machine stays off. Returns the command's refusal, or null. Of two pasts,
- * the operator takes the archive's.
+ * the operator takes the one that has ended later.
  */
 export async function tryRecover(
   cluster: Cluster,
@@ -48,10 +53,20 @@ export async function tryRecover(
   cluster.lose(machine);
   const reader = bucket.isDown ? null : await bucket.read().catch(nullIf(isOperational));
   const flags = { purpose: 'replace', acceptsLoss, archive: reader } as const;
-  const refusal = await runRecover(world, machine, flags);
+  let preferByName: Preference['byName'] = [];
+  const onPlan = (plan: RecoveryPlan): void => void (preferByName = laterPastsIn(plan));
+  const refusal = await runRecover(world, machine, { ...flags, onPlan });
   if (refusal?.includes('--prefer') !== true) return refusal;
   world.count('recoveries with two pasts');
-  return await runRecover(world, machine, { ...flags, prefer: 'archive' });
+  return await runRecover(world, machine, { ...flags, prefer: 'archive', preferByName });
+}
+
+function laterPastsIn({ own, comparison }: RecoveryPlan): Preference['byName'] {
+  const undecided = comparison?.choices.filter(({ source }) => source === 'undecided') ?? [];
+  return undecided.map(({ name, lineage, clockMs }) => {
+    const state = stateIn(own.find((one) => one.lineage === lineage));
+    return [name, state !== null && state.clockMs >= clockMs ? 'node' : 'archive'];
+  });
 }
 
 /** The machine may lose power while its node ends the recovery. */
@@ -99,12 +114,20 @@ export async function runRecover(
 async function command(
   machine: Machine,
   lifetime: Lifetime,
-  { purpose, acceptsLoss, archive = null, prefer, isDryRun, onPlan }: RecoverFlags,
+  {
+    purpose,
+    acceptsLoss,
+    archive = null,
+    prefer,
+    preferByName = [],
+    isDryRun,
+    onPlan,
+  }: RecoverFlags,
 ): Promise<string | null> {
   const ports = { ...machine.portsFor(lifetime), journal: { segmentBytes: 65_536 } };
   const survivor = await openSurvivor(DATA, silentLogger, ports);
   try {
-    const preference = { ...NO_PREFERENCE, all: prefer ?? null };
+    const preference = { all: prefer ?? null, byName: preferByName };
     const planner = await plannerFor(survivor, { preference, acceptsLoss });
     const writer = archive?.manifest.cluster ?? null;
     const isKnown = archive !== null && survivor.survivedFor(writer)?.cluster === writer;
@@ -119,7 +142,7 @@ async function command(
       earlier: planned.survived?.archive ?? 'optional',
       acceptsLoss: acceptsLoss || purpose === 'separate',
     });
-    onPlan?.(linesOf(planned.plan));
+    onPlan?.(planned.plan);
     if (decision.kind === 'refuse') return decision.text;
     usePlan(survivor, planned, decision.archive);
     if (isDryRun !== true) await survivor.makeCluster(purpose);

@@ -1,6 +1,7 @@
 /** The only file of the model that knows how `quorlite recover` is run, and what it prints. */
 
-import type { PlanLine } from '../../../src/node/recovery/plan-lines.ts';
+import type { RecoveryPlan } from '../../../src/cluster/databases/recovery-plan.ts';
+import { linesOf, type PlanLine } from '../../../src/node/recovery/plan-lines.ts';
 import type { Machine } from '../machine.ts';
 import { runRecover } from '../recover.ts';
 import type { World } from '../world.ts';
@@ -17,7 +18,7 @@ export async function recoverCopy(
   acceptsLoss: boolean,
 ): Promise<PrintedPlan | string> {
   let printed: readonly PlanLine[] | undefined;
-  const onPlan = (lines: readonly PlanLine[]): void => void (printed ??= lines);
+  const onPlan = (plan: RecoveryPlan): void => void (printed ??= linesOf(plan));
   const refusal = await runRecover(world, machine, { purpose: 'replace', acceptsLoss, onPlan });
   return (
     refusal ?? ((kind, name) => printed?.find((one) => one.kind === kind && one.name === name))

@@ -1,3 +1,4 @@
+import { must } from '../../../src/base/pure/assert.ts';
 import { CleanupStack } from '../../../src/base/pure/cleanup-stack.ts';
 import type { GroupId } from '../../../src/base/pure/ids.ts';
 import { volumeOf } from '../../../src/cluster/catalog/volume-rules.ts';
@@ -156,7 +157,20 @@ export class Era {
       model.reset(subject, state);
       if (state !== null && VOLUMES.includes(subject)) await this.#checkPast(subject);
     }
+    await this.#dismissLosses();
     return world.violations.length === 0;
+  }
+
+  /** The reports of this recovery must not count for the next. */
+  async #dismissLosses(): Promise<void> {
+    const { scene, survivor } = this;
+    const { losses } = scene.partsOf(survivor).agent.catalog;
+    for (const { id, message } of losses) {
+      const stored = must(id, () => `No id: ${message}`);
+      await scene.insist(survivor, 'dismiss', ({ node }) =>
+        node.databases.dismissLoss(stored, 5000),
+      );
+    }
   }
 
   async #checkPast(volume: string): Promise<void> {

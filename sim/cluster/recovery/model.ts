@@ -99,8 +99,10 @@ export class RecoveryModel {
 
   /** Yields the broken promises. */
   *judge({ states, reports }: RecoveredStates): Generator<string> {
+    // Without proof that the archive is behind, the operator is asked, and both pasts are kept.
+    const losses = reports.filter((text) => !text.includes('follows that of the node'));
     const about = (subject: string): string =>
-      reports.filter((it) => it.split(' ')[2]?.startsWith(subject)).join();
+      losses.filter((it) => it.split(' ')[2]?.startsWith(subject)).join();
     const placesOf = new Map<string, number[]>();
     for (const [subject, found] of states) {
       const { states: all, safe } = this.#pastOf(subject);
