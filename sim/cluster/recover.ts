@@ -1,3 +1,4 @@
+import { FREE_BYTES } from '../../src/base/disk/free-space.ts';
 import { silentLogger } from '../../src/base/pure/logger.ts';
 import { isOperational, nullIf } from '../../src/base/system/failures.ts';
 import type { Reader } from '../../src/cluster/archive/reader.ts';
@@ -12,11 +13,15 @@ import { decideRecovery } from '../../src/node/recovery/decision.ts';
 import { plannerFor, usePlan } from '../../src/node/recovery/plan.ts';
 import type { RecoveryPurpose } from '../../src/replication/host/recover.ts';
 import type { Lifetime } from '../common/lifetime.ts';
+import type { Draw } from '../common/random.ts';
 import type { Cluster } from './cluster.ts';
 import { DATA, type Machine } from './machine.ts';
 import type { World } from './world.ts';
 // A node loads this when it needs it, and the simulated time would not wait for the file.
 import '../../src/node/recovery/finish.ts';
+
+/** A node that stays behind for lack of room has about so much free space. */
+const NEARLY_FULL_BYTES = FREE_BYTES.temporary - 4 * 1_048_576;
 
 /** The options of the command. */
 type RecoverFlags = {
@@ -67,6 +72,17 @@ function laterPastsIn({ own, comparison }: RecoveryPlan): Preference['byName'] {
     const state = stateIn(own.find((one) => one.lineage === lineage));
     return [name, state !== null && state.clockMs >= clockMs ? 'node' : 'archive'];
   });
+}
+
+/** Makes three disks in ten nearly full for a recovery, until the result is disposed of. */
+export function drawRoom(world: World, { disk }: Machine, draw: Draw): Disposable {
+  if (draw.percent(30)) {
+    world.space.wasShort = true;
+    disk.capacity = { bytes: 2 ** 40, counts: () => true };
+    const usedBytes = disk.capacity.bytes - disk.freeBytes;
+    disk.capacity = { bytes: usedBytes + NEARLY_FULL_BYTES, counts: () => true };
+  }
+  return { [Symbol.dispose]: () => void (disk.capacity = null) };
 }
 
 /** The machine may lose power while its node ends the recovery. */

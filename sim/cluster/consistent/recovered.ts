@@ -1,6 +1,5 @@
 /** Recovers a copy of a disk as an operator would, and reads all that the node then serves. */
 
-import { FREE_BYTES } from '../../../src/base/disk/free-space.ts';
 import { messageOf } from '../../../src/base/pure/errors.ts';
 import type { DatabaseRecord } from '../../../src/cluster/catalog/records.ts';
 import { NodeDatabases } from '../../../src/cluster/databases/databases.ts';
@@ -8,10 +7,10 @@ import { recoveryPathIn } from '../../../src/cluster/databases/recovery.ts';
 import { type DiskImage, writeImage } from '../../common/disk-image.ts';
 import type { Draw } from '../../common/random.ts';
 import { SimulatedKernel } from '../../volume/kernel.ts';
-import { leaveFree } from '../blobs/full-disks.ts';
 import type { Cluster } from '../cluster.ts';
 import { intercept } from '../intercept.ts';
 import { DATA, Machine, type Running } from '../machine.ts';
+import { drawRoom } from '../recover.ts';
 import type { States } from '../states.ts';
 import { isFile } from './catch-ups.ts';
 import { Commits } from './commits.ts';
@@ -48,10 +47,6 @@ export interface Failure {
 /** The node serves within this time. */
 const SOON_MS = 90_000;
 
-/** A node that stays behind for lack of room has about so much free space. */
-const NEARLY_FULL_BYTES = FREE_BYTES.temporary - 4 * 1_048_576;
-const NEARLY_FULL_PERCENT = 30;
-
 /** The recovery of one copy, in a world without other machines. Call `run` once. */
 export class CopyRecovery {
   readonly #copy: DiskCopy;
@@ -82,10 +77,7 @@ export class CopyRecovery {
     const machine = this.#machine;
     using _restores = holdRestores();
     writeImage(machine.disk, this.#copy.image);
-    if (this.#draw.percent(NEARLY_FULL_PERCENT)) {
-      world.count('consistent: copies on a nearly full disk');
-      await leaveFree({ world }, [machine], NEARLY_FULL_BYTES);
-    }
+    const room = drawRoom(world, machine, this.#draw);
     await planCopy(world, machine);
     const changed = changedFilesOf(this.#copy.image, machine.disk.image('written')).join(', ');
     if (changed !== '') return { kind: 'a dry run that writes', text: `it has changed ${changed}` };
@@ -104,7 +96,7 @@ export class CopyRecovery {
     const text = this.#exit ?? silence;
     if (text !== null) return { kind: 'no start', text };
     // A mount writes, and is not a part of the recovery.
-    machine.disk.capacity = null;
+    room[Symbol.dispose]();
     const databases = await this.#readAll();
     const losses = machine.running?.node.databases.recoveryLosses ?? [];
     if (this.#exit !== null) return { kind: 'an exit', text: this.#exit };
