@@ -130,13 +130,14 @@ class SubjectFinder {
   }
 
   #presentDatabase(found: LineState): ConsistentState {
-    const clockMs = must(
+    const examinedMs = must(
       this.#times.get(found.record.id),
       () => `${found.record.name} was not examined`,
     );
     return {
       states: [ownStateOf(found, null, true)],
-      clockMs,
+      // The examination does not see a snapshot whose installation a crash has interrupted.
+      clockMs: Math.max(examinedMs, found.line.checkpoint.clockMs),
       ...NO_VOLUME,
       ...this.#endsOf(found),
     };
