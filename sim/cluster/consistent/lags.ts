@@ -128,9 +128,7 @@ export class LagScene implements Disposable {
    */
   async leadFromWorker(): Promise<void> {
     const { scene, worker } = this;
-    await scene.insist(worker, 'lead the catalog', (running) =>
-      scene.states.partsOf(running).catalog.transferLeadership(worker.id, 1000),
-    );
+    await scene.leadCatalog(worker);
     for (const { name } of this.#records())
       await scene.insist(worker, `lead ${name}`, async ({ node }) => {
         const database = await node.databases.find(String(name));

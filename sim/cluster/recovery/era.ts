@@ -92,6 +92,8 @@ export class Era {
   /** Lets the archive catch up, and get nothing later. */
   async stopArchive(): Promise<void> {
     const { cluster, world } = this.scene;
+    // The leader of the catalog writes the archive, from its own copies.
+    if (this.starved.length > 0) await this.scene.leadCatalog(this.#worker);
     await world.sleep(ARCHIVED_MS);
     world.note('script', 'stops the archive');
     cluster.bucket.isReadOnly = true;

@@ -43,6 +43,13 @@ export class ScriptSteps {
     return must(leader, () => 'The catalog has no leader');
   }
 
+  /** Makes a machine the leader of the catalog. */
+  async leadCatalog(machine: Machine): Promise<void> {
+    await this.insist(machine, 'lead the catalog', (running) =>
+      this.states.partsOf(running).catalog.transferLeadership(machine.id, 1000),
+    );
+  }
+
   /** Waits for this time, and up to half as long again. */
   pause(leastMs: number): Promise<void> {
     return this.world.sleep(leastMs + this.draw.below(leastMs / 2));
