@@ -43,6 +43,24 @@ export const CONSISTENT_BUGS: Readonly<Record<string, Bug>> = {
     story: 'consistent/aimed/idle',
     edits: [[VOLUME_PIN, 'if (read === null) return;', 'return;']],
   },
+  'consistent: the search ignores the note of a catch-up': {
+    story: 'consistent/aimed/unstored',
+    edits: [
+      [
+        'node/recovery/volume-search.ts',
+        'this.#kept.pinned.notes.get(record.lineage)',
+        'undefined',
+      ],
+    ],
+  },
+  'consistent: a database has the time of its files from before a snapshot': {
+    story: 'consistent/aimed/installation',
+    edits: [['node/recovery/own-subjects.ts', 'found.line.checkpoint.clockMs', '0']],
+  },
+  'consistent: a recovery keeps as much room free as a node that serves': {
+    story: 'consistent/aimed/checkpoint',
+    edits: [['base/disk/free-space.ts', 'recovering.has(disk)', 'false']],
+  },
   'consistent: groups that are set aside are released without a proof': {
     story: 'consistent/aimed/snapshot',
     edits: [

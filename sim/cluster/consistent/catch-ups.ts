@@ -1,12 +1,15 @@
 /**
  * Finds the instants at which a node has *caught up* with a volume or a database: it has applied
  * and synced all that any node has committed of it. No node is asked for its own opinion.
+ *
+ * A snapshot does not say where its commits stand in a volume's order. As the manual says, such a
+ * catch-up ends some seconds later: when the metadata has their positions, or the node has asked.
  */
 
 import type { GroupId } from '../../../src/base/pure/ids.ts';
 import type { Catalog, DatabaseRecord } from '../../../src/cluster/catalog/records.ts';
 import { volumeOf } from '../../../src/cluster/catalog/volume-rules.ts';
-import type { Commits, Tick } from './commits.ts';
+import type { Arrival, Commits, Committed, Tick } from './commits.ts';
 
 /** A catch-up. If the volume or database was dropped by then, `exists` is false. */
 export interface CatchUp {
@@ -14,6 +17,17 @@ export interface CatchUp {
   readonly exists: boolean;
   readonly hasHappened: () => boolean;
 }
+
+/** A node has reached a state of a group. */
+export interface Reached {
+  readonly group: GroupId;
+  readonly index: number;
+  readonly by: Arrival;
+  readonly atMs: number;
+}
+
+/** Without faults, a node has asked the leaders about its snapshots within this time. */
+const ASKED_MS = 9000;
 
 /** A node that lacks a commit for this long is behind, and does not just wait for a packet. */
 const BEHIND_MS = 200;
@@ -31,6 +45,8 @@ export class NodeProgress {
   readonly #commits: Commits;
   /** By the lineage of the database, or of the volume's metadata. */
   readonly #catchUps = new Map<GroupId, CatchUp[]>();
+  /** The last snapshot of each group. */
+  readonly #snapshots = new Map<GroupId, Reached>();
 
   constructor(commits: Commits) {
     this.#commits = commits;
@@ -65,7 +81,10 @@ export class NodeProgress {
     });
   }
 
-  onApplied(group: GroupId, index: number, hasHappened: () => boolean): void {
+  onApplied(reached: Reached, hasHappened: () => boolean): void {
+    const { group, index, by } = reached;
+    if (by === 'copy' && index > (this.applied.get(group) ?? 0))
+      this.#snapshots.set(group, reached);
     this.applied.set(group, Math.max(index, this.applied.get(group) ?? 0));
     const { catalog } = this.#commits;
     const record = catalog?.databases.get(group);
@@ -81,6 +100,17 @@ export class NodeProgress {
     if (index <= this.catalogIndex) return;
     this.catalog = catalog;
     this.catalogIndex = index;
+    this.#lookAtAll(hasHappened);
+  }
+
+  /** A script says that no fault has kept the node from the leaders lately. */
+  onQuiet(nowMs: number): void {
+    const asked = [...this.#snapshots.values()].filter(({ atMs }) => atMs <= nowMs - ASKED_MS);
+    for (const { group } of asked) this.#snapshots.delete(group);
+    if (asked.length > 0) this.#lookAtAll(() => true);
+  }
+
+  #lookAtAll(hasHappened: () => boolean): void {
     const heads = this.#commits.lives.values().filter(({ record }) => !isFile(record));
     for (const lineage of new Set(heads.map(({ record }) => record.lineage)))
       this.#look(lineage, hasHappened);
@@ -107,7 +137,9 @@ export class NodeProgress {
     if (!records.every(hasAll)) return false;
     const [head] = own;
     if (head?.settings.volume === undefined) return true;
-    return head.settings.attached?.unfinished !== true && isAtRest(commits, records);
+    const isSkipped = (group: GroupId, index: number): boolean =>
+      index <= (this.#snapshots.get(group)?.index ?? 0);
+    return head.settings.attached?.unfinished !== true && isAtRest(commits, records, isSkipped);
   }
 }
 
@@ -131,15 +163,21 @@ function recordsOf({ databases, volumes }: Catalog, lineage: GroupId): DatabaseR
  * call has not returned: a load or a large commit waits for its position, and a commit that has
  * overtaken another waits for that one.
  */
-function isAtRest(commits: Commits, [head, ...files]: readonly DatabaseRecord[]): boolean {
+function isAtRest(
+  commits: Commits,
+  [head, ...files]: readonly DatabaseRecord[],
+  isSkipped: (group: GroupId, index: number) => boolean,
+): boolean {
   const metadata = head && commits.changesOf(head.id).at(-1);
   if (head === undefined || metadata === undefined || metadata.content.folder === null)
     return false;
   const storedTick = Math.max(metadata.tick, commits.lives.get(head.id)?.decidedTick ?? 0);
   if (files.some(({ id }) => (commits.lives.get(id)?.decidedTick ?? 0) > storedTick)) return false;
-  const later = files.flatMap(({ id, begins }) =>
-    commits.changesOf(id).filter((one, at) => one.tick > storedTick && (at > 0 || begins === 0)),
-  );
+  const laterOf = ({ id, begins }: DatabaseRecord): Committed[] =>
+    commits.changesOf(id).filter((one, at) => one.tick > storedTick && (at > 0 || begins === 0));
+  if (files.some((file) => laterOf(file).some(({ seen }) => isSkipped(file.id, seen.index))))
+    return false;
+  const later = files.flatMap(laterOf);
   if (later.some(({ label }) => label === null)) return false;
   const last = later.toSorted((a, b) => a.tick - b.tick).at(-1)?.label ?? null;
   if (last === null) return true;

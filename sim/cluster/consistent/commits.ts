@@ -14,6 +14,9 @@ import { type Content, contentOf } from './contents.ts';
 /** A place in the order in which the simulator has run things. Infinity stands for never. */
 export type Tick = number;
 
+/** Whether a node has reached a state by its entry, or by a snapshot or its own checkpoint. */
+export type Arrival = 'entry' | 'copy';
+
 /** A state of a group, and when the first node has applied it. */
 export interface Committed {
   readonly seen: Seen;
@@ -43,7 +46,7 @@ export class Commits {
   /** The newest catalog that any node has read. */
   catalog: Catalog | null = null;
   /** Called for each node that reaches a state, in its process. */
-  onReached: (group: GroupId, index: number) => void = () => {};
+  onReached: (group: GroupId, index: number, by: Arrival) => void = () => {};
   readonly #states = new Map<GroupId, Map<number, Committed>>();
   readonly #changes = new Map<GroupId, Committed[]>();
   readonly #appended = new Map<string, Tick>();
@@ -137,7 +140,7 @@ export class Commits {
         changes.push(state);
       }
     }
-    this.onReached(group, seen.index);
+    this.onReached(group, seen.index, this.#entry === null ? 'copy' : 'entry');
   }
 }
 

@@ -82,8 +82,9 @@ export class CopyTaker {
     this.#cluster = cluster;
     this.#draw = cluster.world.drawFor('copies');
     this.#commits = new Commits(states, () => this.#current !== undefined);
-    this.#commits.onReached = (group, index) => {
-      this.#whenSynced((node, hasHappened) => node.onApplied(group, index, hasHappened));
+    this.#commits.onReached = (group, index, by) => {
+      const reached = { group, index, by, atMs: cluster.world.now };
+      this.#whenSynced((node, hasHappened) => node.onApplied(reached, hasHappened));
       this.#onStep('commit');
     };
     this.#watchJournals();
@@ -99,6 +100,7 @@ export class CopyTaker {
 
   /** Takes a copy that no drawn one replaces. */
   add(machine: Machine): void {
+    this.#progressOf(machine).onQuiet(this.#cluster.world.now);
     this.#fill(-1 - this.#slots.size, machine, 'step of the script');
   }
 

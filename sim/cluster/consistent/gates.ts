@@ -3,8 +3,11 @@
  * its disk right afterwards.
  */
 
+import { must } from '../../../src/base/pure/assert.ts';
+import { DatabaseMachine } from '../../../src/database/machine/machine.ts';
 import { TOPIC } from '../../../src/replication/replica/topics.ts';
 import { append, unlink, upload } from '../blobs/programs.ts';
+import { intercept } from '../intercept.ts';
 import { starve, starveWhile } from '../recovery/starve.ts';
 import { commit } from '../recovery/volume.ts';
 import type { LagScene } from './lags.ts';
@@ -52,6 +55,39 @@ export async function missFileCommits(lags: LagScene): Promise<void> {
     await lags.scene.world.sleep(UPKEEP_MS);
   }
   await lags.scene.world.sleep(SNAPSHOTS_MS);
+}
+
+/** The holder dies before it stores its last positions, and the node gets these by snapshots. */
+export async function replaceUnstoredFiles(lags: LagScene): Promise<void> {
+  const { scene, worker } = lags;
+  {
+    using _files = lags.starve('files');
+    for (let round = 0; round < 6; round++) await lags.write(commit('a.db'), commit('b.db'));
+    worker.crash('kill');
+    await scene.world.sleep(1000);
+    worker.start();
+    await scene.world.sleep(UPKEEP_MS);
+  }
+  await scene.world.sleep(2 * SNAPSHOTS_MS);
+  lags.copyDisk();
+}
+
+/** The node has received the snapshot of a database, and its files are still the old ones. */
+export async function beginInstallation(lags: LagScene): Promise<void> {
+  const { scene, laggard, subjects } = lags;
+  const { id } = must(scene.partsOf(laggard).agent.named.get('orders'), () => 'No orders').record;
+  {
+    using _orders = starve(laggard, (group) => group === id);
+    for (let round = 0; round < 6; round++) await subjects.changeDatabase('orders', 'write');
+    await scene.world.sleep(UPKEEP_MS);
+  }
+  using _restores = intercept(DatabaseMachine.prototype, 'restore', (restore) => {
+    return function (this: DatabaseMachine, path, done): void {
+      lags.copyDisk();
+      restore.call(this, path, done);
+    };
+  });
+  await scene.world.sleep(SNAPSHOTS_MS);
 }
 
 /** A load and a large commit end their old groups, and the node gets none of the new ones. */

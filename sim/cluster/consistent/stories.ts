@@ -16,11 +16,13 @@ import {
   stayBehind,
 } from './full-disks.ts';
 import {
+  beginInstallation,
   leaveIdle,
   missDeletedBlob,
   outrunFiles,
   outrunMetadata,
   replaceFiles,
+  replaceUnstoredFiles,
   retireGroups,
 } from './gates.ts';
 import { type Lag, LagScene, type MissedOperation } from './lags.ts';
@@ -68,6 +70,8 @@ export const CONSISTENT_STORIES: readonly Story[] = [
   lagStory('full-disk/gives-way', giveWay, AIMED, NO_HISTORY),
   lagStory('aimed/checkpoint', outrunMetadata, AIMED, NO_HISTORY),
   lagStory('aimed/snapshot', replaceFiles, AIMED, NO_HISTORY),
+  lagStory('aimed/unstored', replaceUnstoredFiles, AIMED, NO_HISTORY),
+  lagStory('aimed/installation', beginInstallation, AIMED, NO_HISTORY),
   lagStory('aimed/retirement', retireGroups, AIMED, NO_HISTORY),
   lagStory('aimed/collection', outrunFiles, AIMED, NO_HISTORY),
   lagStory('aimed/deleted-blob', missDeletedBlob, AIMED),
