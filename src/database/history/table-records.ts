@@ -1,4 +1,4 @@
-/** Reads a table from pages; see https://www.sqlite.org/fileformat.html#b_tree_pages. */
+/** Reads tables and indexes; see https://www.sqlite.org/fileformat.html#b_tree_pages. */
 
 import { type BaseFile, PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 
@@ -11,14 +11,21 @@ export interface RecordField {
   readonly end: number;
 }
 
+type TreeKind = 'table' | 'index';
+
 /** The root of `sqlite_schema`. */
 export const SCHEMA_PAGE = 1;
 
 const FILE_HEADER_BYTES = 100;
-const INTERIOR = 5;
+
+/** The types of a page. */
+const INDEX_INTERIOR = 2;
+const TABLE_INTERIOR = 5;
+const INDEX_LEAF = 10;
 
 /** A row that is larger continues on other pages, and its own page has at least `LOCAL_MIN`. */
-const LOCAL_MAX = PAGE_BYTES - 35;
+const TABLE_LOCAL_MAX = PAGE_BYTES - 35;
+const INDEX_LOCAL_MAX = Math.floor(((PAGE_BYTES - 12) * 64) / 255) - 23;
 const LOCAL_MIN = Math.floor(((PAGE_BYTES - 12) * 32) / 255) - 23;
 
 /** SQLite's own limit for the depth of a tree. */
@@ -28,7 +35,7 @@ const DEPTH_MAX = 20;
 const SIZES = [0, 1, 2, 3, 4, 6, 8, 8, 0, 0, 0, 0];
 const SERIAL_TYPE = { null: 0, one: 9 };
 
-/** Yields the rows of a table that has rowids. */
+/** Yields the rows of a table or index. Without rowids, the columns of the key come first. */
 export function* recordsIn(
   pages: BaseFile,
   root: number,
@@ -38,19 +45,27 @@ export function* recordsIn(
   const page = Buffer.allocUnsafe(PAGE_BYTES);
   pages.read(root, page, 0);
   const start = root === SCHEMA_PAGE ? FILE_HEADER_BYTES : 0;
-  const isInterior = page[start] === INTERIOR && depth < DEPTH_MAX;
+  const type = page[start];
+  const isIndex = type === INDEX_INTERIOR || type === INDEX_LEAF;
+  const isInterior = (type === TABLE_INTERIOR || type === INDEX_INTERIOR) && depth < DEPTH_MAX;
   for (let cell = 0; cell < page.readUInt16BE(start + 3); cell++) {
     const at = page.readUInt16BE(start + (isInterior ? 12 : 8) + 2 * cell);
     if (isInterior) yield* recordsIn(pages, page.readUInt32BE(at), depth + 1);
-    else yield recordAt(page, at);
+    // An index has rows in its interior pages too, each after the number of a child.
+    if (isIndex) yield recordAt(page, isInterior ? at + 4 : at, 'index');
+    else if (!isInterior) yield recordAt(page, at, 'table');
   }
   if (isInterior) yield* recordsIn(pages, page.readUInt32BE(start + 8), depth + 1);
 }
 
-/** Returns the root of a table, or null if the database has no such table. */
-export function rootPageOf(pages: BaseFile, table: string): number | null {
+/** Returns the root of a table or index, or null if the database has none of that name. */
+export function rootPageOf(
+  pages: BaseFile,
+  wanted: string,
+  kind: TreeKind = 'table',
+): number | null {
   for (const [type, name, , root] of recordsIn(pages, SCHEMA_PAGE))
-    if (textIn(type) === 'table' && textIn(name) === table) return integerIn(root);
+    if (textIn(type) === kind && textIn(name) === wanted) return integerIn(root);
   return null;
 }
 
@@ -67,7 +82,7 @@ export function integerIn(field: RecordField | undefined): number | null {
   return size === 8 ? Number(page.readBigInt64BE(start)) : page.readIntBE(start, size);
 }
 
-function recordAt(page: Buffer, cell: number): RecordField[] {
+function recordAt(page: Buffer, cell: number, kind: TreeKind): RecordField[] {
   let at = cell;
   const varint = (): number => {
     let value = 0;
@@ -75,8 +90,9 @@ function recordAt(page: Buffer, cell: number): RecordField[] {
     return value;
   };
   const bytes = varint();
-  varint();
-  const localEnd = at + (bytes > LOCAL_MAX ? LOCAL_MIN : bytes);
+  if (kind === 'table') varint();
+  const localMax = kind === 'table' ? TABLE_LOCAL_MAX : INDEX_LOCAL_MAX;
+  const localEnd = at + (bytes > localMax ? LOCAL_MIN : bytes);
   const headerEnd = Math.min(at + varint(), localEnd);
   const fields: RecordField[] = [];
   for (let start = headerEnd; at < headerEnd;) {

@@ -60,8 +60,7 @@ export function filesIn(pages: MetadataPages, only: VolumePath): MetadataFile[] 
     if (run("SELECT name FROM sqlite_schema WHERE name = 'volume'") === null) return null;
     const format = run('SELECT CAST(format AS TEXT) FROM volume WHERE id NOT NULL');
     if (format === null) return null;
-    if (Number(format) > METADATA_FORMAT)
-      throw new QuorliteError('wrong-version', 'a newer release has written the volume');
+    checkMetadataFormat(Number(format));
     const rows = JSON.parse(String(run(FILES, JSON.stringify(only)))) as FileRow[];
     return rows.map(([token, hexName, position, wanted]) => ({
       token,
@@ -70,6 +69,12 @@ export function filesIn(pages: MetadataPages, only: VolumePath): MetadataFile[] 
       isWanted: wanted === 1,
     }));
   });
+}
+
+/** @throws {QuorliteError} `wrong-version` if this release cannot read the format */
+export function checkMetadataFormat(format: number): void {
+  if (format > METADATA_FORMAT)
+    throw new QuorliteError('wrong-version', 'a newer release has written the volume');
 }
 
 /** Yields the extents at and below a path, file by file. */

@@ -4,7 +4,7 @@ import { assert, must } from '../../base/pure/assert.ts';
 import type { Change } from '../../cluster/catalog/ask.ts';
 import type { Row } from '../../cluster/catalog/records.ts';
 import type { PageFile } from '../../database/history/page-file.ts';
-import { type BaseFile, PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
+import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import { TYPE } from '../../sqlite/result/row-source.ts';
 import type { Heap, VirtualFile } from '../../sqlite/wasm/files.ts';
 import { MemoryFiles } from '../../sqlite/wasm/memory-files.ts';
@@ -26,19 +26,6 @@ export type RunStatement = (...change: Change) => string | null;
 export function withMetadataSql<T>(pages: MetadataPages, use: (run: RunStatement) => T): T {
   using sql = new MetadataSql(pages);
   return use(sql.run);
-}
-
-/** Returns the pages of a living database, for statements that only read. */
-export function readOnly(pages: BaseFile): MetadataPages {
-  const bytes = Buffer.alloc(PAGE_BYTES);
-  return {
-    pageCount: pages.pageCount,
-    view: (page) => {
-      pages.read(page, bytes, 0);
-      return bytes;
-    },
-    write: (page) => assert(false, () => `A query has written the page ${page}`),
-  };
 }
 
 /** A connection to a state. Its caller can pause between two rows. */

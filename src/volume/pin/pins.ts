@@ -10,6 +10,7 @@ import { must } from '../../base/pure/assert.ts';
 import { CleanupStack } from '../../base/pure/cleanup-stack.ts';
 import { hasCode, QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
+import { RetryPauses } from '../../base/pure/polling.ts';
 import { isOperational } from '../../base/system/failures.ts';
 import { pinnedRowOf, recordOfPinned } from '../../cluster/catalog/pinned-rows.ts';
 import type { DatabaseRecord } from '../../cluster/catalog/records.ts';
@@ -28,6 +29,9 @@ import type { Demand, VolumePin } from './volume-pin.ts';
 /** How long a step waits for the pin. A tenure stores its positions within a second. */
 const WAIT_MS = 3000;
 const LOOK_MS = 25;
+
+/** Most waits last until the next positions, and frequent looks would cost CPU time. */
+const WAIT_PAUSES = { pauseMs: LOOK_MS, pauseMsMax: 100 };
 
 /** The pause before a retirement looks for room again. */
 const AGAIN_MS = 250;
@@ -145,9 +149,10 @@ export class Pins implements PinGate {
       this.#retiring.has(demand.group) ||
       scope.isStopped;
     if (!isOver()) this.#upkeep.putOff(pin, demand);
+    const pauses = new RetryPauses(WAIT_PAUSES);
     while (!isOver() && clock.now() < deadline) {
       await pin.advance();
-      if (!isOver()) await scope.sleep(LOOK_MS);
+      if (!isOver()) await scope.sleep(pauses.next());
     }
   }
 

@@ -168,7 +168,7 @@ export class PinUpkeep {
     for (const pin of this.#unsettled) {
       if (this.#isAlone || pin.metadata === undefined) pin.forget();
       else if (pin.isSettled) this.#unsettled.delete(pin);
-      else if (!this.#settling.has(pin)) {
+      else if (pin.isDue && !this.#settling.has(pin)) {
         this.#settling.add(pin);
         scope.spawn(pin.settle().finally(() => this.#settling.delete(pin)));
       }

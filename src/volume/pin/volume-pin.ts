@@ -101,6 +101,14 @@ export class VolumePin {
     return this.#proven !== null && !this.isPressing;
   }
 
+  /** Whether `settle` has anything to do. A volume that sleeps needs no proof yet. */
+  get isDue(): boolean {
+    const { clock, groups } = this.#parts;
+    const { metadata } = this;
+    if (this.isPressing || clock.now() >= this.#catchUpAt) return true;
+    return metadata !== undefined && groups.hasReplayed(metadata.id);
+  }
+
   demand(group: GroupId, index: Index): Demand {
     return { group, index, sample: this.#samples + 1 };
   }
