@@ -64,7 +64,7 @@ export class CountedCluster {
 }
 
 /** Resolves when the node at `url` on a machine has all data, and has saved it. */
-export async function settleStandby({ enter }: MachineTrio[2], url: string): Promise<void> {
+async function settleStandby({ enter }: MachineTrio[2], url: string): Promise<void> {
   const curl = ['curl', '--silent', '--fail-with-body', '--noproxy', '*'];
   const ask = (path: string, ...flags: readonly string[]): Promise<string> =>
     outputOf(...enter, ...curl, ...flags, `${url}${path}`);
