@@ -22,7 +22,6 @@ const EXEMPT: Readonly<Record<string, readonly string[]>> = {
     'cli/compat/marmot/pane',
     'application/launch/jobs/job-server',
     'volume/mount/tenure-mount',
-    'replication/host/read-catalog',
     'sdk/driver/file-calls',
     'server/driver/handles',
     'sqlite/pages/spill-file',
