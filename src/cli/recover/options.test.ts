@@ -38,6 +38,7 @@ for (const [prefer, message] of [
   ['=node', /"=node" is not node/],
   ['node,', /a source is empty/],
   ['node,archive', /give either node or archive/],
+  ['a=node,b=node,a=archive', /"a" has both node and archive\. Give only one of them/],
 ] as const)
   test(`recover rejects --prefer ${prefer}`, () => {
     assert.throws(() => preferenceOf({ prefer }), { code: 'configuration', message });

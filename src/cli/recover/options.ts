@@ -73,6 +73,10 @@ function preference(): ValueType<Preference> {
           throw new ValueError(
             `${JSON.stringify(item)} is not node, archive, NAME=node or NAME=archive`,
           );
+        if (byName.some(([other, otherSide]) => other === name && otherSide !== side))
+          throw new ValueError(
+            `${JSON.stringify(name)} has both node and archive. Give only one of them`,
+          );
         if (name !== undefined) byName.push([name, side]);
         else if (all === null) all = side;
         else throw new ValueError('give either node or archive, and a name with any other choice');
