@@ -8,6 +8,7 @@
  */
 
 import { must } from '../../base/pure/assert.ts';
+import { CleanupStack } from '../../base/pure/cleanup-stack.ts';
 import type { DatabaseRecord } from '../../cluster/catalog/records.ts';
 import type { BlobId, BlobRef } from '../../database/blobs/format.ts';
 import { liveBlobsIn } from '../../database/blobs/rows.ts';
@@ -19,6 +20,7 @@ import { isSkipped } from '../../volume/past/from-history.ts';
 import { lastIndexWhere } from '../../volume/past/index-search.ts';
 import { isLost } from '../../volume/past/lost-files.ts';
 import { filesIn } from '../../volume/past/metadata-files.ts';
+import type { RebuiltPages } from '../../volume/past/moment.ts';
 import { notedPositions, storedPositions, UNSTORED } from '../../volume/pin/proof.ts';
 import { KeptBlobs } from './kept-blobs.ts';
 import type { KeptGroups, OpenedGroup } from './kept-groups.ts';
@@ -163,11 +165,20 @@ export class VolumeSearch {
     return { ...found, clockMs };
   }
 
-  async #clockOf({ line, index }: LineState): Promise<number> {
-    const isView = line.isAfterCheckpoint(index);
-    using pages = this.#kept.makePages(isView ? 0 : line.bytes);
-    const point = await (isView ? line.view(index, pages) : line.rebuild(index, pages));
+  async #clockOf(state: LineState): Promise<number> {
+    const { pages, point } = await this.#open(state);
+    using _pages = pages;
     return point.clockMs;
+  }
+
+  /** Copies the checkpoint only for a state before it. The caller disposes of the pages. */
+  async #open({ line, index }: LineState): Promise<RebuiltPages> {
+    const isView = line.isAfterCheckpoint(index);
+    using unused = new CleanupStack();
+    const pages = unused.use(this.#kept.makePages(isView ? 0 : line.bytes));
+    const point = await (isView ? line.view(index, pages) : line.rebuild(index, pages));
+    unused.move();
+    return { pages, point };
   }
 
   /** Returns the files at these positions, with the commits that follow. Null if one is missing. */
@@ -224,10 +235,10 @@ export class VolumeSearch {
     return limits;
   }
 
-  async #factsOf({ record, line, index }: LineState): Promise<MetadataFacts> {
-    const isView = line.isAfterCheckpoint(index);
-    using pages = this.#kept.makePages(isView ? 0 : line.bytes);
-    const point = await (isView ? line.view(index, pages) : line.rebuild(index, pages));
+  async #factsOf(metadata: LineState): Promise<MetadataFacts> {
+    const { record, line, index } = metadata;
+    const { pages, point } = await this.#open(metadata);
+    using _pages = pages;
     const files = filesIn(pages, []);
     const blobs: BlobRef[] = [...liveBlobsIn(pages)];
     if (line.isLiving && index === line.last)
