@@ -163,15 +163,18 @@ export class SnapshotReceiver {
   #complete(path: string, mark: SnapshotMark, answer: AnswerPiece): void {
     const fetching = this.#port.fetchEntryBlobs(path);
     if (fetching === null) return this.#install(path, mark, answer);
-    const refuse = (cause: unknown, end: AnswerPiece): void => {
-      this.#port.discard();
-      this.#fail(cause, end);
-    };
+    const refuse = (cause: unknown, end: AnswerPiece): void => this.#discard(cause, end);
     const install = (end: AnswerPiece): void => {
       if (mark.index >= this.#port.applied()) this.#install(path, mark, end);
       else refuse(PASSED, end);
     };
     this.#scope.spawn(this.#fetch.run(fetching, { install, refuse }, answer));
+  }
+
+  /** Refuses a snapshot that has arrived in full, and frees its space. */
+  #discard(cause: unknown, answer: AnswerPiece): void {
+    this.#port.discard();
+    this.#fail(cause, answer);
   }
 
   #fail(cause: unknown, answer: AnswerPiece): void {
@@ -197,13 +200,12 @@ export class SnapshotReceiver {
         answer(said);
       };
       if (this.#scope.isStopped) this.#refuse('the database was closed', end);
-      else if (mark.index < this.#port.applied()) this.#refuse(PASSED, end);
+      else if (mark.index < this.#port.applied()) this.#discard(PASSED, end);
       else this.#replace(path, mark, end);
     };
     const onFailed = (error: unknown): void => {
       this.#scope.expect(error, isOperational);
-      this.#port.discard();
-      this.#refuse(messageOf(error), answer);
+      this.#discard(error, answer);
     };
     this.#scope.spawn(keeping.then(onKept, onFailed));
   }
