@@ -10,7 +10,15 @@ export const SET_BACK_BUGS: Readonly<Record<string, Bug>> = {
   },
   'set-back: writes wait for an unreachable archive': {
     story: 'set-back/unreachable',
-    edits: [[WATCH, 'scope.after(WAIT_MS,', 'scope.after(1e6,']],
+    edits: [[WATCH, 'scope.after(WAIT_MS[this.#stage],', 'scope.after(1e6,']],
+  },
+  'set-back: a database that elects before the catalog takes writes': {
+    story: 'set-back/late-majority',
+    edits: [[WATCH, "this.#stage === 'minority' && this.#hasMajority", 'false']],
+  },
+  'set-back: a command passes before the election': {
+    story: 'set-back/late-majority',
+    edits: [['database/requests/write-barrier.ts', 'election !== null', 'false']],
   },
   'set-back: only the writer refuses': {
     story: 'set-back/refusal',

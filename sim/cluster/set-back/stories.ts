@@ -4,6 +4,8 @@
  */
 
 import { must } from '../../../src/base/pure/assert.ts';
+import { CleanupStack } from '../../../src/base/pure/cleanup-stack.ts';
+import { CLUSTER_GROUP } from '../../../src/replication/host/node-ports.ts';
 import type { Quorlite } from '../../../src/sdk/api/quorlite.ts';
 import { writeImage } from '../../common/disk-image.ts';
 import { restoreAll } from '../archived.ts';
@@ -13,6 +15,7 @@ import { drawQuiet, voters } from '../draw-plan.ts';
 import { Faults } from '../faults.ts';
 import type { Machine } from '../machine.ts';
 import { recover } from '../recover.ts';
+import { starve } from '../recovery/starve.ts';
 import { append, idsIn } from '../rows.ts';
 import { ScriptSteps } from '../scripted/steps.ts';
 import type { States } from '../states.ts';
@@ -35,6 +38,7 @@ const CHANGES: Readonly<Record<string, (db: Quorlite, id: number) => Promise<unk
 export const SET_BACK_STORIES: readonly Story[] = [
   storyOf('refusal', 3, tellRefusal),
   storyOf('alone', 1, tellRefusal),
+  storyOf('late-majority', 3, tellLateMajority),
   storyOf('unreachable', 3, tellUnreachable),
   storyOf('sound', 3, tellSound),
   storyOf('version', 1, tellVersion),
@@ -83,6 +87,25 @@ async function tellRefusal(steps: ScriptSteps): Promise<void> {
   }
   await change(steps, 'row', 30);
   world.count('set-backs ended');
+}
+
+/** One node gets requests for a long time, before the others start. The catalog may elect last. */
+async function tellLateMajority(steps: ScriptSteps): Promise<void> {
+  const { cluster, world, draw, first } = steps;
+  const archived = await setBack(steps, draw.pick(Object.keys(CHANGES)));
+  const late = cluster.members.filter((machine) => machine !== first);
+  for (const machine of late) machine.crash('kill');
+  const refusals = expectRefusals(steps, 15_000);
+  await world.sleep(draw.between(4000, 7000));
+  {
+    using lag = new CleanupStack();
+    for (const machine of cluster.members)
+      lag.use(starve(machine, (group) => group === CLUSTER_GROUP));
+    for (const machine of late) machine.start();
+    await world.sleep(draw.pick([0, 4000]));
+  }
+  await refusals;
+  await expectProblem(steps, archived);
 }
 
 /** The cluster serves while it cannot know. It stops, with its application, once it does. */

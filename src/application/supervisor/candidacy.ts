@@ -114,7 +114,7 @@ export class Candidacy {
 
   /** Returns the version that this node would start. Rejects if it may not under `orders`. */
   async #qualify(orders: ApplicationOrders): Promise<string | null> {
-    await this.#parts.node.writeBarrier.pass();
+    await this.#parts.node.writeBarrier.pass(STEP_MS);
     await this.#checkData();
     const { clock, installation, node } = this.#parts;
     // Other nodes get their turn after this limit. The next attempt joins the same inspection.

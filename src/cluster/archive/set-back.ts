@@ -19,6 +19,7 @@ import type { ProblemReport } from '../../base/pure/problems/problem.ts';
 import { isOperational } from '../../base/system/failures.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
 import { barred } from '../../database/requests/write-barrier.ts';
+import { hasQuorum } from '../../replication/raft/quorum.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import { NO_LONGER_AHEAD, noted, type Notes } from '../catalog/archive-notes.ts';
 import type { AheadNote } from '../catalog/records.ts';
@@ -29,8 +30,11 @@ import type { Manifest } from './manifest.ts';
 import type { Reader } from './reader.ts';
 import { ArchiveAhead, type Sources } from './sources.ts';
 
-/** After a start, writes wait at most this long for the comparison. */
-const WAIT_MS = 3000;
+/** The most that a node has seen of its catalog's members since its start. */
+type Stage = 'minority' | 'majority' | 'leader';
+
+/** Writes wait at most this long in each stage. A majority may need several elections. */
+const WAIT_MS: Readonly<Record<Stage, number>> = { minority: 3000, majority: 10_000, leader: 3000 };
 
 /** How often a node looks for a leader while writes would wait, and asks that leader later. */
 const LOOK_MS = { waiting: 50, later: 5000 };
@@ -47,6 +51,8 @@ export class SetBackWatch {
   #released = Promise.withResolvers<void>();
   #wait: 'not begun' | 'begun' | 'expired' | 'over' = 'not begun';
   #timer: Timer | null = null;
+  #stage: Stage = 'minority';
+  #catalog: Pick<ReplicatedDatabase, 'leader'> | null = null;
   /** Whether a writer has found, since the cluster started, that the archive is not ahead. */
   #isCompared = false;
   /** What this node has found, until its catalog has it. */
@@ -57,6 +63,7 @@ export class SetBackWatch {
     this.#parts = parts;
     this.#place = place;
     this.#peers = new Peers(parts.node, TOPIC.archiveCompared, async () => {
+      this.#followStage();
       await this.#released.promise;
       return Uint8Array.of(Number(this.#isCompared));
     });
@@ -70,18 +77,24 @@ export class SetBackWatch {
 
   /** Guards the node's writes from now on. Resolves when the cluster counts as compared. */
   async run(catalog: Pick<ReplicatedDatabase, 'leader'>): Promise<void> {
-    const { node, logger, scope } = this.#parts;
-    node.writeBarrier.delay = () => (this.isAwaited ? this.#beginWait() : null);
+    const { agent, node, logger, scope } = this.#parts;
+    this.#catalog = catalog;
+    node.writeBarrier.election = (timeoutMs) =>
+      this.#stage === 'leader' ? null : agent.catchUp(timeoutMs);
+    node.writeBarrier.delay = () => {
+      this.#followStage();
+      return this.isAwaited ? this.#beginWait() : null;
+    };
     node.writeBarrier.refusal = () => this.#refusal();
     scope.onStop(problemsOf(logger).watch(() => this.#problems()));
-    let hasHadLeader = catalog.leader() !== null;
     while (!scope.isStopped && !this.#isCompared) {
       const leader = catalog.leader()?.id ?? null;
-      if (leader !== null && !hasHadLeader) this.#waitAnew();
-      hasHadLeader ||= leader !== null;
+      this.#followStage();
       if (leader !== null && leader !== node.id)
         await this.#ask(leader).catch(scope.tolerate(isOperational));
-      await scope.sleep(this.isAwaited || !hasHadLeader ? LOOK_MS.waiting : LOOK_MS.later);
+      await scope.sleep(
+        this.isAwaited || this.#stage !== 'leader' ? LOOK_MS.waiting : LOOK_MS.later,
+      );
     }
   }
 
@@ -175,13 +188,29 @@ export class SetBackWatch {
     const { scope } = this.#parts;
     if (this.#wait === 'not begun') {
       this.#wait = 'begun';
-      this.#timer = scope.after(WAIT_MS, () => this.#release('expired'));
+      this.#timer = scope.after(WAIT_MS[this.#stage], () => this.#release('expired'));
     }
     return this.#released.promise;
   }
 
-  /** Nobody can compare before there is a leader, so the time until then does not count. */
-  #waitAnew(): void {
+  /**
+   * Nobody can compare before the catalog has a leader, so the time until then does not count. A
+   * database may elect its own leader earlier, but not before its majority is connected.
+   */
+  #followStage(): void {
+    if (this.#stage === 'leader') return;
+    if ((this.#catalog?.leader() ?? null) !== null) this.#waitAnew('leader');
+    else if (this.#stage === 'minority' && this.#hasMajority) this.#waitAnew('majority');
+  }
+
+  get #hasMajority(): boolean {
+    const { node } = this.#parts;
+    const connected = new Set(node.opened.transport.connected().map(({ id }) => id));
+    return hasQuorum(node.host.config, (id) => id === node.id || connected.has(id));
+  }
+
+  #waitAnew(stage: Stage): void {
+    this.#stage = stage;
     if (this.#wait === 'over') return;
     const hasWaiters = this.#wait === 'begun';
     this.#timer?.cancel();

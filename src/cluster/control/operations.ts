@@ -126,7 +126,7 @@ export class Operations {
     plan: () => Request | Promise<Request>,
   ): Promise<DatabaseRecord | null> {
     const { agent, node, table, random } = this.#parts;
-    await node.writeBarrier.pass();
+    await node.writeBarrier.pass(STEP_MS);
     for (;;) {
       await this.settle(names, STEP_MS, isForced);
       const request = await plan();

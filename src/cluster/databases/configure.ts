@@ -57,7 +57,7 @@ async function storeSettings(
 ): Promise<DatabaseInfo> {
   const { protocol, ...patch } = settings;
   const { agent, node, table, operations, catchUps } = management.entered();
-  await node.writeBarrier.pass();
+  await node.writeBarrier.pass(timeoutMs);
   for (;;) {
     await agent.catchUp(timeoutMs);
     const { record } = operations.get(name);

@@ -45,7 +45,7 @@ export async function createDatabase(
 ): Promise<DatabaseRecord> {
   const { node, table, agent, operations, reconciler } = parts;
   mergeSettings({}, settings);
-  await node.writeBarrier.pass();
+  await node.writeBarrier.pass(timeoutMs);
   operations.checkRoom();
   for (let isFirst = true; ; isFirst = false) {
     if (!isFirst || !agent.catalog.isUpgraded) {

@@ -42,7 +42,7 @@ export async function eraseDropped(
   name: string,
   timeoutMs: number,
 ): Promise<void> {
-  await node.writeBarrier.pass();
+  await node.writeBarrier.pass(timeoutMs);
   await operations.settle([name], timeoutMs);
   const { rowsAffected } = await table.change(erase(name), timeoutMs);
   if (rowsAffected > 0) return agent.tryCatchUp(timeoutMs);

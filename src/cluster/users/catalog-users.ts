@@ -118,7 +118,7 @@ export class CatalogUsers implements UserDirectory {
     change: (old: string | null) => User | null,
   ): Promise<UserInfo> {
     const { table, barrier, catchUp } = this.#parts();
-    await barrier.pass();
+    await barrier.pass(timeoutMs);
     for (let tries = 0; tries < TRIES_MAX; tries++) {
       await catchUp(timeoutMs);
       const before = this.#documents.get(username) ?? null;

@@ -18,12 +18,21 @@ export class WriteBarrier {
   /** A replaceable callback for the error of a write that has waited, or null. */
   refusal: () => QuorliteError | null = () => null;
 
+  /** A replaceable callback for the election that a change of the catalog must wait for, or null. */
+  election: (timeoutMs: number) => Promise<void> | null = () => null;
+
   get isOpen(): boolean {
     return this.delay() === null && this.refusal() === null;
   }
 
-  /** Resolves when a write may begin. @throws {QuorliteError} the refusal */
-  async pass(): Promise<void> {
+  /**
+   * Resolves when a change of the catalog may begin.
+   *
+   * @throws {QuorliteError} the refusal, or that the catalog has no leader after `timeoutMs`
+   */
+  async pass(timeoutMs: number): Promise<void> {
+    const election = this.election(timeoutMs);
+    if (election !== null) await election;
     await this.delay();
     const refusal = this.refusal();
     if (refusal !== null) throw refusal;

@@ -70,7 +70,7 @@ export class VolumeRestores {
   }
 
   async #run(token: string, plan: RestorePlan): Promise<RestoreResult> {
-    await this.#parts.node.writeBarrier.pass();
+    await this.#parts.node.writeBarrier.pass(STEP_MS);
     const { rows } = await this.#parts.table.change(askRestore(token, plan), STEP_MS);
     if (rows.length === 0) {
       const text = 'Cannot restore now: another restore of a volume is under way';

@@ -41,7 +41,7 @@ export interface VolumeDrop {
 export async function dropVolume(parts: LoadParts, drop: VolumeDrop): Promise<string[]> {
   const { agent, table, random } = parts;
   const { volume, metadata, isForced, unchanged } = drop;
-  await parts.node.writeBarrier.pass();
+  await parts.node.writeBarrier.pass(STEP_MS);
   const records = [metadata, ...recordsOf(agent.catalog, volume).values()];
   checkDroppable(parts, volume, records);
   const needsUndo = unchanged === null && mayHaveData(metadata.settings.attached);

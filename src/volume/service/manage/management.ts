@@ -189,7 +189,7 @@ export class VolumeManagement {
     const { agent, table } = this.#parts;
     const needsAttached = Object.keys(change).some((name) => name !== 'maxBytes');
     return this.#attempt('change', volume, async () => {
-      await this.#parts.node.writeBarrier.pass();
+      await this.#parts.node.writeBarrier.pass(STEP_MS);
       await awaitSettingsFormat(this.#parts, change);
       for (;;) {
         const folder = await this.#folderOf(volume);
@@ -242,7 +242,7 @@ export class VolumeManagement {
       const isRecent = dropped.some(
         (one) => !node.clock.isOlder(Number(one.endedMs), ARCHIVING_MS),
       );
-      await node.writeBarrier.pass();
+      await node.writeBarrier.pass(STEP_MS);
       if (isRecent) await awaitArchive(this.#parts);
       const { rowsAffected } = await table.change(eraseVolumes(agent.catalog, dropped), STEP_MS);
       if (rowsAffected === 0)
