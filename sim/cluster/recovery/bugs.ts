@@ -53,6 +53,10 @@ export const RECOVERY_BUGS: Readonly<Record<string, Bug>> = {
       ['node/recovery/volume-search.ts', 'record.lineage !== lineage', 'record !== this.#living'],
     ],
   },
+  'recovery: only the metadata of a restore is taken back': {
+    story: 'recovery/decided-restore-metadata',
+    edits: [['cluster/databases/recovery.ts', '...lostCopies, ...files', '...lostCopies']],
+  },
   'recovery: a volume with commits stays unused': {
     story: 'recovery/first-use',
     edits: [['node/recovery/volumes.ts', ', ...markClaimUsed(volume)', '']],

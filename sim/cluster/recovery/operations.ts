@@ -31,6 +31,7 @@ export async function recoverInRestore(scene: AttachScene, missed: MissedCopy): 
   const holder = await scene.hold(leader, 'shop');
   await scene.pause(1000);
   const at = timeText(world.clock.calendar() - 500);
+  const { newestId: file } = scene.partsOf(leader).agent.catalog;
   const { hasArchive } = world.plan;
   world.hasLostEntries = true;
   using lag = new CleanupStack();
@@ -56,6 +57,11 @@ export async function recoverInRestore(scene: AttachScene, missed: MissedCopy): 
   cluster.bucket.isReadOnly = false;
   await interruptStart(world, survivor);
   await scene.expectState('shop', 'free');
+  if (missed.lacks === 'metadata' && !missed.hasEnded) {
+    // A copy would need room on the disk. Only the drop of `b.db` cannot be taken back.
+    const isInPlace = scene.partsOf(survivor).agent.catalog.databases.has(file);
+    scene.expect(isInPlace, 'a restore that was taken back has replaced the database of a.db');
+  }
   await scene.hold(survivor, 'shop', { wait: true });
 }
 
