@@ -10,8 +10,20 @@ export const SURVIVOR_BUGS: Readonly<Record<string, Bug>> = {
     story: 'survivor/late-archive',
     edits: [['node/recovery/finish.ts', 'access === null && survived', 'survived']],
   },
+  'survivor: a volume and a database with one number are the same': {
+    story: 'survivor/two-pasts/same-numbers',
+    edits: [['node/recovery/strangers.ts', 'settings.volume !== volume', 'false']],
+  },
+  'survivor: two databases with one number are the same': {
+    story: 'survivor/two-pasts/same-numbers',
+    edits: [['node/recovery/strangers.ts', "laterCatalog !== 'two pasts'", 'true']],
+  },
   'survivor: a late archive is foreign after an interruption': {
     story: 'src/replication/host/recover.test.ts',
     edits: [['replication/host/recover.ts', 'directory.rememberLostCluster();', '']],
+  },
+  'survivor: the examination saves entries that may not be committed': {
+    story: 'recovery/volume',
+    edits: [['database/machine/machine.ts', 'this.#isBroken = true;\n    try {', 'try {']],
   },
 };

@@ -13,7 +13,7 @@ import { ScriptSteps } from '../scripted/steps.ts';
 import type { States } from '../states.ts';
 import { type Story, variant } from '../story.ts';
 import { setUp } from '../work.ts';
-import { tellTwoPasts } from './two-pasts.ts';
+import { tellSameNumbers, tellTwoPasts } from './two-pasts.ts';
 
 const ARCHIVED: Partial<Plan> = {
   roles: voters(3),
@@ -22,20 +22,23 @@ const ARCHIVED: Partial<Plan> = {
   retentionMs: 3_600_000,
 };
 
+const TWO_PASTS: Partial<Plan> = {
+  hasArchive: true,
+  retentionMs: 3_600_000,
+  skipsViews: true,
+  losses: 0,
+  recoveries: 0,
+};
+
 /** The stories in which a survivor lacks a part of the archive's past. */
 export const SURVIVOR_STORIES: readonly Story[] = [
   variant({ plan: drawPaced, script: tellLateArchive }, 'survivor/late-archive', ARCHIVED, (draw) =>
     draw.pick([{}, SHORT_LOGS]),
   ),
   ...(['node', 'archive'] as const).map((prefer) =>
-    storyOf(`survivor/two-pasts/${prefer}`, (scene) => tellTwoPasts(scene, prefer), {
-      hasArchive: true,
-      retentionMs: 3_600_000,
-      skipsViews: true,
-      losses: 0,
-      recoveries: 0,
-    }),
+    storyOf(`survivor/two-pasts/${prefer}`, (scene) => tellTwoPasts(scene, prefer), TWO_PASTS),
   ),
+  storyOf('survivor/two-pasts/same-numbers', tellSameNumbers, TWO_PASTS),
 ];
 
 /** The archive begins while the survivor is away, and the command may be unable to read it. */

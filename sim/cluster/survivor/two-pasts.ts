@@ -5,7 +5,7 @@
 
 import type { Side } from '../../../src/cluster/databases/recovery-plan.ts';
 import { writeImage } from '../../common/disk-image.ts';
-import type { AttachScene } from '../attach/scene.ts';
+import { type AttachScene, valueOf } from '../attach/scene.ts';
 import { upload } from '../blobs/programs.ts';
 import { imageOf } from '../clones/site.ts';
 import type { Machine } from '../machine.ts';
@@ -13,7 +13,8 @@ import { interruptStart, runRecover } from '../recover.ts';
 import { RecoveryModel, type SubjectState, textOf } from '../recovery/model.ts';
 import { readFiles, SUBJECTS, Subjects } from '../recovery/subjects.ts';
 import { commit } from '../recovery/volume.ts';
-import { idsIn } from '../rows.ts';
+import { append, idsIn } from '../rows.ts';
+import { firstFolder, localFolder } from '../volume/folders.ts';
 
 /** The files of the volume `shop`, and the rows of the database `orders`. */
 type Past = Readonly<Record<'shop' | 'orders', SubjectState>>;
@@ -23,15 +24,77 @@ const ARCHIVED_MS = 8000;
 
 /** Either past may have the longer logs. */
 export async function tellTwoPasts(scene: AttachScene, prefer: Side): Promise<void> {
-  const { cluster, world, draw } = scene;
+  const { world, draw } = scene;
   const survivor = draw.pick(scene.hosts);
   const subjects = new Subjects(scene, survivor, new RecoveryModel(SUBJECTS));
   world.isWorking = false;
   await subjects.step('shop');
   await subjects.step('orders');
   const common = await write(scene, subjects);
+  const archived = await setBackAfter(scene, () => write(scene, subjects));
+  for (const [subject, state] of Object.entries(common)) subjects.model.reset(subject, state);
+  const own = await write(scene, subjects);
+  await recoverWith(scene, survivor, prefer);
+  await expectPast(scene, survivor, prefer === 'node' ? own : archived, '');
+  await expectPast(scene, survivor, prefer === 'node' ? archived : own, '-other-past');
+  world.count('recoveries with two pasts');
+}
+
+/**
+ * Each past makes a volume and databases with names of its own, and so gives the same group numbers
+ * to different things. The recovered node must have all of them, whatever the operator prefers.
+ */
+export async function tellSameNumbers(scene: AttachScene): Promise<void> {
+  const { cluster, world, draw } = scene;
+  const survivor = draw.pick(scene.hosts);
+  world.isWorking = false;
+  await scene.create('idle');
+  await scene.pause(ARCHIVED_MS);
+  await setBackAfter(scene, () => makeSome(scene, survivor, 1));
+  await makeSome(scene, survivor, 2);
+  cluster.lose(survivor);
+  cluster.bucket.isDown = false;
+  const archive = await cluster.bucket.read();
+  const prefer = draw.pick(['node', 'archive'] as const);
+  const flags = { purpose: 'replace', acceptsLoss: false, archive, prefer } as const;
+  world.violate('restored', await runRecover(world, survivor, flags));
+  survivor.start();
+  await interruptStart(world, survivor);
+  await scene.insist(survivor, 'read both pasts', async ({ db, node }) => {
+    const { volumes } = await node.application.share();
+    const names = (await db.databases.list()).map(({ name }) => name);
+    for (const past of [1, 2]) {
+      const name = `rows${past}`;
+      const rows = names.includes(name) ? await idsIn(db.database(name)) : null;
+      expectState(scene, name, { found: rows, expected: [past] });
+      const found = await readFiles(volumes, `files${past}`);
+      expectState(scene, `files${past}`, { found, expected: firstFolder() });
+    }
+  });
+}
+
+/** Makes a volume, a database that stays and one that is dropped, in any order. */
+async function makeSome(scene: AttachScene, machine: Machine, past: number): Promise<void> {
+  const fill = async (name: string): Promise<void> => {
+    await scene.insist(machine, 'create', ({ db }) => db.databases.create(name));
+    await scene.insist(machine, 'write', ({ db }) => append(db.database(name), past, false));
+  };
+  const moveIn = async (volume: string): Promise<void> => {
+    scene.model.contentsOf(volume).expect(new Set([firstFolder()]));
+    const creation = { volume, settings: {}, source: localFolder(true).walk(new Set()) };
+    valueOf(await scene.ask(machine, 'create', ({ management }) => management.create(creation)));
+  };
+  for (const kind of scene.draw.shuffle(['files', 'rows', 'dropped']))
+    await (kind === 'files' ? moveIn : fill)(`${kind}${past}`);
+  await scene.insist(machine, 'drop', ({ db }) => db.databases.drop(`dropped${past}`));
+  await scene.pause(ARCHIVED_MS);
+}
+
+/** Starts all nodes with their disks from before `work`, and without their archive. */
+async function setBackAfter<T>(scene: AttachScene, work: () => Promise<T>): Promise<T> {
+  const { cluster, world } = scene;
   const images = cluster.members.map((machine) => [machine, imageOf(machine)] as const);
-  const archived = await write(scene, subjects);
+  const result = await work();
   cluster.bucket.isDown = true;
   for (const [machine, image] of images) {
     machine.crash('kill');
@@ -41,13 +104,8 @@ export async function tellTwoPasts(scene: AttachScene, prefer: Side): Promise<vo
   for (const machine of cluster.members) machine.start();
   world.hasLostEntries = true;
   scene.model.forgetTenures();
-  for (const [subject, state] of Object.entries(common)) subjects.model.reset(subject, state);
   await scene.pause(ARCHIVED_MS);
-  const own = await write(scene, subjects);
-  await recoverWith(scene, survivor, prefer);
-  await expectPast(scene, survivor, prefer === 'node' ? own : archived, '');
-  await expectPast(scene, survivor, prefer === 'node' ? archived : own, '-other-past');
-  world.count('recoveries with two pasts');
+  return result;
 }
 
 async function write(scene: AttachScene, subjects: Subjects): Promise<Past> {
@@ -82,13 +140,20 @@ async function expectPast(
   past: Past,
   suffix: string,
 ): Promise<void> {
-  const expect = (subject: keyof Past, found: SubjectState | string): void => {
-    const text = `${subject}${suffix} has ${textOf(found)}, and not ${textOf(past[subject])}`;
-    if (textOf(found) !== textOf(past[subject])) scene.world.violate('restored', text);
-  };
+  const expect = (subject: keyof Past, found: SubjectState | string): void =>
+    expectState(scene, subject + suffix, { found, expected: past[subject] });
   await scene.insist(survivor, `read the past${suffix}`, async ({ db, node }) => {
     const { volumes } = await node.application.share();
     expect('orders', await idsIn(db.database(`orders${suffix}`)));
     expect('shop', await readFiles(volumes, `shop${suffix}`));
   });
+}
+
+function expectState(
+  { world }: AttachScene,
+  name: string,
+  { found, expected }: { readonly found: SubjectState | string; readonly expected: SubjectState },
+): void {
+  if (textOf(found) !== textOf(expected))
+    world.violate('restored', `${name} has ${textOf(found)}, and not ${textOf(expected)}`);
 }

@@ -88,6 +88,11 @@ export interface ArchiveChoice extends Subject {
 export interface Comparison {
   readonly through: number;
   readonly newer: readonly NewerInArchive[];
+  /**
+   * The lineages that mean something else in the archive than on the node. `newer` and `choices`
+   * have the archive's with negated numbers; see `recovery/strangers.ts`.
+   */
+  readonly strangers: readonly GroupId[];
   /** Where names, settings and users come from. */
   readonly catalog: Side | 'undecided';
   readonly choices: readonly ArchiveChoice[];

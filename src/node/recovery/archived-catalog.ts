@@ -2,7 +2,7 @@
 
 import { patchBetween } from '../../base/pure/merge-patch.ts';
 import { takeAppVersion } from '../../cluster/archive/app-version.ts';
-import type { Manifest } from '../../cluster/archive/manifest.ts';
+import type { Archived, Manifest } from '../../cluster/archive/manifest.ts';
 import { lineagesIn } from '../../cluster/archive/newer.ts';
 import type { Change } from '../../cluster/catalog/ask.ts';
 import type { Catalog, DatabaseRecord } from '../../cluster/catalog/records.ts';
@@ -26,13 +26,13 @@ export function settingsToTake(
   const lineages = lineagesIn(manifest, survived);
   return [...databases.values()].flatMap((record) => {
     const archived = record.name === null ? undefined : lineages.get(record.lineage)?.at(-1);
-    if (archived === undefined) return [];
+    if (archived === undefined || !isNamedAlike(record, archived)) return [];
     const patch = patchBetween(changeable(settingsAnew(record)), changeable(archived.settings));
     return Object.keys(patch).length === 0 ? [] : [[record, patch] as const];
   });
 }
 
-/** Call it if the archive's are the later ones. */
+/** Call it if the archive's are the later ones, after the databases have got its names. */
 export async function takeCatalog(
   { agent, table }: Parts,
   manifest: Manifest,
@@ -45,6 +45,11 @@ export async function takeCatalog(
   const added = (user: readonly string[]): Change => ['INSERT INTO users VALUES (?, ?)', ...user];
   const users: Change[] = [USERS_TABLE, ['DELETE FROM users'], ...manifest.users.map(added)];
   await table.change([...users, ...takeAppVersion(manifest)], STEP_MS);
+}
+
+/** A stranger has only the number of the node's database; see `strangers.ts`. */
+function isNamedAlike({ name, settings: { volume } }: DatabaseRecord, archived: Archived): boolean {
+  return volume === archived.settings.volume && (volume !== undefined || name === archived.name);
 }
 
 function changeable(settings: Partial<DatabaseSettings>): object {

@@ -32,6 +32,7 @@ import { type ArchivedMoment, momentFromArchive } from '../../volume/past/from-a
 import type { FileState } from '../../volume/past/moment.ts';
 import { settingsToTake } from './archived-catalog.ts';
 import { hasGoneOn, type Pasts, pastsOf } from './pasts.ts';
+import { lineageInArchive, strangersIn, withStrangersApart } from './strangers.ts';
 
 /** What is compared. */
 export interface Sides {
@@ -67,7 +68,7 @@ export async function archivedVolume(
     .catch(nullIf('not-kept', 'unknown-database'))
     .catch(damageOf);
   if (found === null || typeof found === 'string') return found;
-  if (groupOf(found.metadata.group.lineage) === lineage) return found;
+  if (groupOf(found.metadata.group.lineage) === lineageInArchive(lineage)) return found;
   // The search has gone back to a dropped volume of the same name.
   found[Symbol.dispose]();
   return null;
@@ -91,9 +92,12 @@ class Comparer {
   }
 
   async run(): Promise<Comparison> {
-    const { manifest } = this.#sides.archive.reader;
+    const { reader } = this.#sides.archive;
+    const { manifest } = reader;
     const own = new Map(this.#sides.own.map((subject) => [subject.lineage, subject]));
-    const newer = newerInArchive(manifest, this.#node);
+    const ownSide = { ...this.#node, catalog: this.#sides.found.catalog, subjects: own };
+    const strangers = await strangersIn(reader, ownSide);
+    const newer = withStrangersApart(newerInArchive(manifest, this.#node), strangers);
     const changes = newer.filter(({ kind }) => kind === 'writes' || kind === 'drop');
     const choices: ArchiveChoice[] = [];
     // These give their names up in the archive. A volume is never renamed.
@@ -128,7 +132,8 @@ class Comparer {
         await add({ kind, name, lineage }, await this.#offerOfVolume(subject, false));
     }
     const catalog = this.#chooseCatalog(newer);
-    return { through: lastWritten(manifest), newer, catalog, choices, losses: this.#losses };
+    const through = lastWritten(manifest);
+    return { through, newer, strangers, catalog, choices, losses: this.#losses };
   }
 
   async #choose(
@@ -219,12 +224,17 @@ class Comparer {
 
   #chooseCatalog(newer: readonly NewerInArchive[]): Comparison['catalog'] {
     const { laterCatalog, survived } = this.#node;
-    const { archive, found, preference } = this.#sides;
+    const { archive, found, own, preference } = this.#sides;
     const { manifest } = archive.reader;
     if (survived.takenThrough === lastWritten(manifest)) return 'node';
     if (laterCatalog !== 'two pasts') return laterCatalog;
+    const names = new Map(own.map(({ lineage, name }) => [lineage, name]));
+    // A database with later writes may have another name too.
+    const isRenamed = ({ kind, volume, lineage, name }: NewerInArchive): boolean =>
+      kind === 'writes' && volume === null && (names.get(lineage) ?? name) !== name;
     const differs =
       newer.some(({ kind }) => kind === 'name' || kind === 'users') ||
+      newer.some(isRenamed) ||
       (manifest.appVersion ?? null) !== found.catalog.orders.version ||
       settingsToTake(manifest, survived, found.catalog).length > 0;
     return differs ? (preference.all ?? 'undecided') : 'node';

@@ -34,6 +34,7 @@ import {
   replace,
   reportLoss,
   reportOtherPast,
+  sourceFor,
 } from './replace.ts';
 
 /** Closes the node's history for the times in which the archive is right. */
@@ -42,9 +43,10 @@ export async function noteMissedPeriods(
   archive: ComparedArchive,
 ): Promise<void> {
   const { reader, survived, comparison } = archive;
-  const kept = new Set(
-    comparison.choices.flatMap((one) => (one.source === 'node' ? one.lineage : [])),
-  );
+  const kept = new Set([
+    ...comparison.choices.flatMap((one) => (one.source === 'node' ? one.lineage : [])),
+    ...comparison.strangers,
+  ]);
   const missed = missedBy(survived, reader.manifest).filter(
     ([id]) => !kept.has(survived.logs[id]?.lineage ?? id),
   );
@@ -160,16 +162,14 @@ async function takeArchived(
 async function archivedPages(
   parts: RecoveryParts,
   archive: ComparedArchive,
-  { name, lineage, otherPast }: ArchiveChoice,
+  choice: ArchiveChoice,
 ): Promise<
   (RebuiltPages & { readonly group: GroupId; readonly settings: Partial<DatabaseSettings> }) | null
 > {
+  const { name, lineage, otherPast } = choice;
   const goal = chooseByName(archive.reader, name, LATEST);
   const origin = { group: groupOf(goal.archived.key), settings: goal.archived.settings };
-  // The node's own state can fill no gap of another past.
-  const source =
-    otherPast === null ? archive : { reader: archive.reader, makePages: archive.makePages };
-  const found: Salvaged | string = await salvage(source, goal).catch(damageOf);
+  const found: Salvaged | string = await salvage(sourceFor(archive, choice), goal).catch(damageOf);
   if (typeof found !== 'string' && found.damage === null) return { ...found, ...origin };
   using unused = new CleanupStack();
   if (typeof found !== 'string') unused.use(found.pages);

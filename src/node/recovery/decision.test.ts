@@ -19,7 +19,15 @@ const PREFERS_NODE = { preference: { all: 'node', byName: [] } } as const;
 
 function compared(fields: Partial<Comparison>): Partial<Remains> {
   return {
-    comparison: { through: 1, newer: [], catalog: 'node', choices: [], losses: [], ...fields },
+    comparison: {
+      through: 1,
+      newer: [],
+      strangers: [],
+      catalog: 'node',
+      choices: [],
+      losses: [],
+      ...fields,
+    },
   };
 }
 

@@ -30,7 +30,14 @@ const CHOICE: ArchiveChoice = {
   source: 'archive',
 };
 
-const COMPARISON: Comparison = { through: 1, newer: [], catalog: 'node', choices: [], losses: [] };
+const COMPARISON: Comparison = {
+  through: 1,
+  newer: [],
+  strangers: [],
+  catalog: 'node',
+  choices: [],
+  losses: [],
+};
 
 function alone(
   subject: OwnSubject,
@@ -58,6 +65,15 @@ const CASES: Readonly<Record<string, readonly [RecoveryPlan, Expected]>> = {
   'a volume with a file that is ahead': [
     alone(VOLUME, { state: stateOf({ group: 3 }, { group: 4, index: 7, isCurrent: false }) }),
     ['goes back', OWN_TIME, '3.10 4.7', 'later writes, which this node has only in part'],
+  ],
+  'a volume whose decided restore is taken back': [
+    alone(VOLUME, { losesRestore: true }),
+    [
+      'goes back',
+      OWN_TIME,
+      '3.10',
+      'its last load, restore or fork, which this node has only in part',
+    ],
   ],
   'a database whose load has not arrived': [
     alone(SHOP, { group: 9, state: stateOf({ group: 2, isCurrent: false }) }),

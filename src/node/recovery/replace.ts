@@ -49,6 +49,12 @@ export function isMadeAnew({ recovery }: RecoveryParts, record?: DatabaseRecord)
   return record !== undefined && record.id > recovery.newestId;
 }
 
+/** Returns what a choice is rebuilt from. The node's own states can fill no gap of another past. */
+export function sourceFor(archive: ComparedArchive, { otherPast }: ArchiveChoice): ArchiveSource {
+  const { reader, makePages, comparison } = archive;
+  return otherPast === null && comparison.strangers.length === 0 ? archive : { reader, makePages };
+}
+
 /** Logs a loss, and stores it for `status`. Call it before the step that makes the loss final. */
 export async function reportLoss({ logger, losses }: RecoveryParts, loss: string): Promise<void> {
   problemsOf(logger).raise({ kind: 'recovery-loss', subject: loss, message: loss });

@@ -6,6 +6,7 @@ import { decodeText, encodeText } from '../../base/pure/bytes.ts';
 import { nullIf } from '../../base/system/failures.ts';
 import { groupOf } from '../../cluster/archive/manifest.ts';
 import { damageOf } from '../../cluster/archive/reader.ts';
+import type { ArchiveSource } from '../../cluster/archive/restore.ts';
 import { salvage } from '../../cluster/archive/salvage.ts';
 import type { ConsistentState, OwnState } from '../../cluster/databases/recovery-plan.ts';
 import { makePages } from '../../cluster/history/local-history.ts';
@@ -17,7 +18,7 @@ import type { DatabaseToken } from '../../volume/core/protocol.ts';
 import { type ArchivedMoment, choiceOf } from '../../volume/past/from-archive.ts';
 import type { InstalledFile, InstalledVolume } from './install-volume.ts';
 import { ownPagesOf, placeOfCopy } from './own-pages.ts';
-import type { ComparedArchive, RecoveryParts } from './replace.ts';
+import type { RecoveryParts } from './replace.ts';
 import { loadCopy, saveCopy } from './state-copies.ts';
 
 /** A state from the archive. With `damage`, some files are older than the others, or missing. */
@@ -48,7 +49,7 @@ export async function volumeFromNode(
 /** Downloads all SQLite files, so that any damage shows before a change. @throws {QuorliteError} */
 export async function volumeFromArchive(
   parts: RecoveryParts,
-  archive: ComparedArchive,
+  archive: ArchiveSource,
   { metadata, files: states }: ArchivedMoment,
 ): Promise<ArchivedVolume> {
   const files = new Map<DatabaseToken, InstalledFile>();
