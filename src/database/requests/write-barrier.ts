@@ -18,7 +18,7 @@ export class WriteBarrier {
   /** A replaceable callback for the error of a write that has waited, or null. */
   refusal: () => QuorliteError | null = () => null;
 
-  /** A replaceable callback for the election that a change of the catalog must wait for, or null. */
+  /** A replaceable callback for the election that a change of the catalog waits for, or null. */
   election: (timeoutMs: number) => Promise<void> | null = () => null;
 
   get isOpen(): boolean {

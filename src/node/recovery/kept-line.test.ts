@@ -29,7 +29,7 @@ function blocksUpTo(length: number): StoredBlock[] {
   return [...blocksOfLog(entries, 0)];
 }
 
-test('KeptLine ends with the log if the group goes on, and otherwise with the history', async () => {
+test('KeptLine ends with the log if the group goes on, or else with the history', async () => {
   for (const [isLiving, to] of [
     [true, 3],
     [false, 5],

@@ -52,7 +52,7 @@ for (const step of ['fetchEntryBlobs', 'keepOldState'] as const)
     assert.deepEqual(events, ['discarded', 'no room', 'refused']);
   });
 
-test('SnapshotReceiver frees a snapshot that the log passes while the old state is kept', async () => {
+test('SnapshotReceiver frees a snapshot that the log passes meanwhile', async () => {
   using scope = newScope();
   const events: string[] = [];
   let applied = 0;
@@ -62,7 +62,7 @@ test('SnapshotReceiver frees a snapshot that the log passes while the old state 
   assert.deepEqual(events, ['discarded', 'released', 'refused']);
 });
 
-test('SnapshotReceiver releases the old state if the database closes in an installation', async () => {
+test('SnapshotReceiver releases the old state if the database closes meanwhile', async () => {
   const scope = newScope();
   const events: string[] = [];
   await offer(scope, events, {});
