@@ -7,14 +7,19 @@ import { withRestoredFiles } from '../../cluster/databases/recovery.ts';
 import { sortOut, type Survivor } from '../../cluster/databases/survivor.ts';
 import type { PinnedRow } from '../../database/pinned/files.ts';
 
-/**
- * Returns each group that has had a name, in the order of their ids. The start ends the decided
- * operations, unless it takes them back because the node lacks their copies.
- */
+/** The groups after the first start. */
+export interface RecordsAtStart {
+  /** Each group that has had a name, in the order of their ids. */
+  readonly records: readonly DatabaseRecord[];
+  /** The groups that keep their names, because a decided operation is taken back. */
+  readonly unreplaced: ReadonlySet<GroupId>;
+}
+
+/** The start ends the decided operations, or takes them back if the node lacks their copies. */
 export function recordsAtStart(
   { found: { catalog }, databases: groups, unfinished }: Survivor,
   pinned: Iterable<PinnedRow>,
-): DatabaseRecord[] {
+): RecordsAtStart {
   const all = new Map<GroupId, DatabaseRecord>();
   for (const row of pinned) all.set(row.id, recordOfPinned(row));
   for (const one of [...catalog.retired.values(), ...catalog.databases.values()])
@@ -25,12 +30,18 @@ export function recordsAtStart(
   };
   const { lostCopies } = sortOut({ groups, records: catalog.databases });
   const abandoned = withRestoredFiles(catalog, lostCopies);
+  const unreplaced = new Set<GroupId>();
   for (const { phase, kind, old, made, name } of catalog.operations) {
-    if (phase !== 'decided' || (made !== null && abandoned.includes(made))) continue;
+    if (phase !== 'decided') continue;
+    if (made !== null && abandoned.includes(made)) {
+      if (old !== null) unreplaced.add(old);
+      continue;
+    }
     if (kind !== 'rename') change(old, { endedMs: 0 });
     if (kind !== 'drop') change(made ?? old, { name });
   }
   for (const [id, jump] of Object.entries(unfinished?.jumps ?? {}))
     change(Number(id), { jumps: [...(all.get(Number(id))?.jumps ?? []), jump] });
-  return [...all.values()].filter(({ name }) => name !== null).sort((a, b) => a.id - b.id);
+  const named = [...all.values()].filter(({ name }) => name !== null);
+  return { records: named.sort((a, b) => a.id - b.id), unreplaced };
 }

@@ -43,6 +43,8 @@ export class KeptGroups {
   readonly pinned: PinnedFiles;
   /** See `recordsAtStart`. It leaves out the work of an interrupted recovery. */
   readonly records: readonly DatabaseRecord[];
+  /** See `RecordsAtStart`. */
+  readonly unreplaced: ReadonlySet<GroupId>;
   readonly dataPath: string;
   /** The last entry of each living group that was opened. */
   readonly ends: Map<GroupId, LogPoint> = new Map();
@@ -60,8 +62,9 @@ export class KeptGroups {
     this.survivor = survivor;
     this.dataPath = storage.directory.path;
     this.pinned = new PinnedFiles({ disk, clock, dataPath: this.dataPath });
-    const all = recordsAtStart(survivor, this.pinned.rows.values());
-    this.records = all.filter(({ id }) => id <= newestId);
+    const { records, unreplaced } = recordsAtStart(survivor, this.pinned.rows.values());
+    this.records = records.filter(({ id }) => id <= newestId);
+    this.unreplaced = unreplaced;
     this.#unusable = new Set(
       survivor.databases.flatMap((one) => (one.isUnusable ? one.group : [])),
     );

@@ -39,10 +39,7 @@ export async function findOwnSubjects(kept: KeptGroups): Promise<OwnSubject[]> {
     const volume = metadataVolumeOf(settings);
     if (volume !== null) {
       const state = await finder.ofVolume(record, byVolume.get(volume) ?? []);
-      // A decided operation would have ended the group, if the node had its copies.
-      const losesRestore = survivor.found.catalog.operations.some(
-        ({ phase, old, made }) => phase === 'decided' && old === group && made !== null,
-      );
+      const losesRestore = kept.unreplaced.has(group);
       const subject = { kind: 'volume', name: volume, lineage, group, state } as const;
       subjects.push({ ...subject, ...(losesRestore && { losesRestore }) });
     } else if (settings.volume === undefined) {
