@@ -11,7 +11,7 @@ import { writeImage } from '../../common/disk-image.ts';
 import type { Draw } from '../../common/random.ts';
 import type { Cluster } from '../cluster.ts';
 import { intercept } from '../intercept.ts';
-import { Machine } from '../machine.ts';
+import { addressOf, Machine } from '../machine.ts';
 import type { Seen, States } from '../states.ts';
 import { AlarmWatch } from './alarms.ts';
 import { isUnsound, minorityOf } from './members.ts';
@@ -141,7 +141,10 @@ export class BranchTaker {
       if (state !== undefined) states.set(group, state);
     }
     const survivors = machines.filter((one) => !one.isRetired && !victims.includes(one));
-    const starters = survivors.map((machine) => this.#starterOf(machine));
+    // If all nodes have moved, the manual tells the operator to name their new addresses.
+    const haveAllMoved = survivors.every((one) => one.command.address !== addressOf(one.number));
+    const named = haveAllMoved ? { join: survivors.map(({ command }) => command.address) } : {};
+    const starters = survivors.map((one) => this.#starterOf(one, { ...one.command, ...named }));
     const fillBucket = bucket.copier();
     const lost = victims.map(({ id }) => id);
     world.note('branch', `without ${lost.join(', ')}`);
@@ -180,8 +183,8 @@ export class BranchTaker {
   }
 
   /** Returns a function that starts a copy of a machine, as after a kill or a power loss now. */
-  #starterOf(original: Machine): (cluster: Cluster) => void {
-    const { id, number, role, command, restores, isDismissed, lifetime, disk } = original;
+  #starterOf(original: Machine, command: Machine['command']): (cluster: Cluster) => void {
+    const { id, number, role, restores, isDismissed, lifetime, disk } = original;
     // A process in a blocking call has already relied on syncs that are not complete yet.
     const isBlocked = (lifetime?.time ?? 0) > this.#cluster.world.now;
     const image = disk.image(isBlocked || this.#draw.percent(50) ? 'written' : 'durable');
