@@ -1,11 +1,12 @@
 // npm run build: compiles src/ to dist/, which is deleted first so that no stale file remains. It
-// also writes the man page, and the third-party notices of the npm package.
+// also writes the man page, the manual's moved pages, and the npm package's third-party notices.
 
 import { execFileSync } from 'node:child_process';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { bundle } from './bundle.ts';
+import { writeMovedPages } from './moved-pages.ts';
 import { NOTICES, npmNotices } from './notices/notices.ts';
 import { pruneTypes } from './prune-types.ts';
 import { ROOT } from './root.ts';
@@ -18,4 +19,5 @@ pruneTypes();
 await import('./build-console.ts');
 const page = execFileSync(process.execPath, [join(ROOT, 'dist/cli/main.js'), 'help', '--man']);
 writeFileSync(join(ROOT, 'dist/quorlite.1'), page);
+writeMovedPages();
 writeFileSync(join(ROOT, NOTICES), npmNotices());

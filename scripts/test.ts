@@ -18,6 +18,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 import { bundle } from './bundle.ts';
+import { writeMovedPages } from './moved-pages.ts';
 import { ROOT } from './root.ts';
 import { NO_COUNTS, addCounts, closingLines } from './testing/counts.ts';
 import { readCpuSeconds, recordCpuSeconds } from './testing/cpu-seconds.ts';
@@ -51,6 +52,7 @@ process.env['QUORLITE_TEST_BUILT'] ??= '1';
 // No test may reach a node that is installed on this machine.
 process.env['QUORLITE_MACHINE'] = 'none';
 await bundle();
+writeMovedPages();
 
 const JITTER = {
   ...process.env,

@@ -10,20 +10,17 @@ import { readFileSync, statSync } from 'node:fs';
 import { join, posix } from 'node:path';
 
 import { listFiles } from '../files.ts';
+import { FORWARDS } from '../moved-pages.ts';
 
 /** The input of a site. Paths are relative to the site's root. */
 export interface SiteSources {
   /** Markdown, by its path. */
   readonly pages: ReadonlyMap<string, string>;
   readonly images: readonly string[];
-  /** The link to the new place, by the path of each page that has moved. */
-  readonly forwards: ReadonlyMap<string, string>;
 }
 
 /** Matches a fenced block, inline code, or the path of a relative link, which is group 3. */
 const CODE_OR_LINK = /^ *(`{3,})[^]*?^ *\1$|(`+).+?\2|(?<=\]\()(?![a-z]+:)([^)#\s]+)/gm;
-
-const FORWARD = /^This page has moved to \[.*\]\((.+)\)/;
 
 const IMAGE = /\.(?:png|svg)$/;
 
@@ -33,8 +30,9 @@ const HIGHLIGHTED = /(?<=\.)(?:html|json|proto|toml|ts|yaml)$/;
 export function collectSources(root: string): SiteSources {
   const pages = new Map<string, string>();
   const images: string[] = [];
-  const forwards = new Map<string, string>();
-  const manual = listFiles(root, 'docs').filter((path) => path.endsWith('.md'));
+  const manual = listFiles(root, 'docs').filter(
+    (path) => path.endsWith('.md') && !FORWARDS.has(path),
+  );
   // The loop also visits the paths that it adds.
   const paths = new Set(['README.md', ...manual]);
   for (const path of paths) {
@@ -50,11 +48,9 @@ export function collectSources(root: string): SiteSources {
       paths.add(target);
       return `./${posix.relative(posix.dirname(path), sitePathOf(root, target))}`;
     });
-    const forward = FORWARD.exec(page)?.[1];
-    if (forward === undefined) pages.set(sitePathOf(root, path), page);
-    else forwards.set(path, forward);
+    pages.set(sitePathOf(root, path), page);
   }
-  return { pages, images, forwards };
+  return { pages, images };
 }
 
 /** Returns the paths of the relative links in `markdown`, without their anchors. */

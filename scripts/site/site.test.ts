@@ -9,13 +9,13 @@ import { type MenuItem, menuOf } from './menu.ts';
 import { findBrokenLinks } from './output.ts';
 import { collectSources } from './pages.ts';
 
-test('collectSources() makes a page of each linked file, and leaves code alone', (t) => {
+test('collectSources() makes a page of each linked file, but not of code or a moved page', (t) => {
   const code = '`[a](none)`\n```js\nlist[0](none)\n```\n';
-  const { pages, forwards } = collectSources(
+  const { pages } = collectSources(
     folderOf(t, {
       'README.md': '# Home',
       'docs/a.md': `[\`unit\`](../a.service) [home](../README.md#home) ${code}`,
-      'docs/old.md': 'This page has moved to [a.md](a.md#part).',
+      'docs/clones.md': 'This page has moved to [a.md](a.md#part).',
       'a.service': '```\n[b](none)\n',
     }),
   );
@@ -24,7 +24,6 @@ test('collectSources() makes a page of each linked file, and leaves code alone',
     'docs/a.md': `[\`unit\`](./../a-service.md) [home](./../index.md#home) ${code}`,
     'a-service.md': '# a.service\n\n````text\n```\n[b](none)\n````\n',
   });
-  assert.deepEqual([...forwards], [['docs/old.md', './a.md#part']]);
 });
 
 test('collectSources() leaves out the files of a folder that Git does not track', (t) => {

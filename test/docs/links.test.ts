@@ -6,16 +6,19 @@ import { basename, dirname, join, relative } from 'node:path';
 import { test } from 'node:test';
 
 import { AREAS } from '../../scripts/areas.ts';
+import { FORWARDS, writeMovedPages } from '../../scripts/moved-pages.ts';
 import { ROOT } from '../../scripts/root.ts';
 import { readPage } from '../../src/cli/help/manual.ts';
 import { readPages } from './pages.ts';
+
+writeMovedPages();
 
 const pages = new Map(readPages().map(({ path, prose }) => [path, prose]));
 
 /** The manual, without the folders that have their own index, and without forwarding files. */
 const manual = [...pages]
   .filter(([path]) => /^docs\/(?!internals\/|runbook\/)/.test(path))
-  .filter(([path]) => !hasMoved(path))
+  .filter(([path]) => !FORWARDS.has(path))
   .map(([path]) => path);
 
 test('each relative link leads to a file and a heading that exist', () => {
@@ -26,7 +29,7 @@ test('each relative link leads to a file and a heading that exist', () => {
     )) {
       const target = file === '' ? path : join(dirname(path), file);
       const hasAnchor = anchor === undefined || anchorsOf(target).includes(anchor);
-      const isPresent = existsSync(join(ROOT, target)) && !hasMoved(target);
+      const isPresent = existsSync(join(ROOT, target)) && !FORWARDS.has(target);
       if (!hasAnchor || !isPresent) broken.push(`${path} ${link}`);
     }
   }
@@ -40,7 +43,7 @@ test('each released page and anchor still exists, or its page forwards to anothe
     const [path = '', ...anchors] = line.split(' ');
     const isPrinted = [path, basename(path)].every((topic) => /^# /m.test(readPage(topic) ?? ''));
     if (!pages.has(path) || !isPrinted) broken.push(path);
-    if (hasMoved(path)) continue;
+    if (FORWARDS.has(path)) continue;
     const lost = anchors.filter((anchor) => !anchorsOf(path).includes(anchor));
     broken.push(...lost.map((anchor) => `${path}#${anchor}`));
   }
@@ -85,10 +88,6 @@ test('quorlite help finds each page by its file name, and by a link from another
       assert.equal(readPage(topic)?.split('\n')[0], title, topic);
   }
 });
-
-function hasMoved(path: string): boolean {
-  return pages.get(path)?.startsWith('This page has moved') === true;
-}
 
 /** The anchors that GitHub creates for a page's headings, and those that former headings left. */
 function anchorsOf(path: string): readonly string[] {
