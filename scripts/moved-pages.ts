@@ -19,7 +19,7 @@ const MOVES: readonly (readonly [from: string, to: string])[] = [
   ['key-value.md', 'building-blocks/key-value.md'],
   ['marmot.md', 'sidecar/marmot.md'],
   ['production.md', 'production/production.md'],
-  ['production/archive-stores.md', 'production/archive.md#choose-a-store'],
+  ['production/archive-stores.md', 'production/archive.md#choose-the-storage'],
   ['production/background.md', 'production/monitoring.md#background-work'],
   ['production/history-storage.md', 'develop/history.md#settings-and-cost'],
   ['production/rotation.md', 'production/tls.md#renew-the-certificates'],
