@@ -2,18 +2,13 @@ import type { ProblemDefinition } from '../../src/base/pure/problems/definition.
 import { PROBLEMS } from '../../src/base/pure/problems/table.ts';
 import { escaped, tableOf } from './markdown.ts';
 
+type Row = readonly [kind: string, definition: ProblemDefinition];
+
+const HEAD = ['kind', 'check', 'what is wrong', 'what to do'];
+
 /** Returns docs/reference/problems.md. */
 export function problemsPage(): string {
-  const rows = Object.entries(PROBLEMS)
-    .toSorted(([a], [b]) => (a < b ? -1 : 1))
-    .map(([kind, definition]) => [
-      `\`${kind}\`${definition.isSeenByClient ? ' †' : ''}`,
-      definition.level,
-      `\`${definition.check}\``,
-      escaped(definition.title),
-      escaped(definition.remedy),
-      escaped(endingText(definition)),
-    ]);
+  const all = Object.entries(PROBLEMS).toSorted(([a], [b]) => (a < b ? -1 : 1));
   return [
     '# Problems',
     '',
@@ -21,14 +16,41 @@ export function problemsPage(): string {
       '[Monitoring](../production/monitoring.md) says where problems appear.',
     'No node can see the kinds with a †, so only `status`, `doctor` and the console show them.',
     '',
-    tableOf(['kind', 'level', 'check', 'what is wrong', 'what to do', 'it ends'], rows),
+    '## Errors\n\nAn error needs action now.\n',
+    ...tablesOf(all.filter(([, { level }]) => level === 'error')),
+    '## Warnings\n\nA warning can wait for working hours.\n',
+    ...tablesOf(all.filter(([, { level }]) => level === 'warning')),
   ].join('\n');
 }
 
-function endingText({ ends }: ProblemDefinition): string {
-  if (ends.by === 'cause') return `when ${ends.when}`;
-  if (ends.by === 'dismissal') return 'when you dismiss it';
-  return `${durationText(ends.afterMs / 1000)} after its last sign`;
+/** Returns a table of the problems that end by themselves, and one of the losses. */
+function tablesOf(rows: readonly Row[]): string[] {
+  const passing: string[][] = [];
+  const losses: string[][] = [];
+  for (const row of rows) {
+    const { ends } = row[1];
+    if (ends.by === 'dismissal') losses.push(cellsOf(row));
+    else if (ends.by === 'cause') passing.push([...cellsOf(row), escaped(ends.when)]);
+    else
+      passing.push([
+        ...cellsOf(row),
+        `it has not recurred for ${durationText(ends.afterMs / 1000)}`,
+      ]);
+  }
+  return [
+    tableOf([...HEAD, 'it ends when'], passing),
+    'These [losses](../production/monitoring.md#losses) stay until you dismiss them:\n',
+    tableOf(HEAD, losses),
+  ];
+}
+
+function cellsOf([kind, { isSeenByClient, check, title, remedy }]: Row): string[] {
+  return [
+    `\`${kind}\`${isSeenByClient ? ' †' : ''}`,
+    `\`${check}\``,
+    escaped(title),
+    escaped(remedy),
+  ];
 }
 
 function durationText(seconds: number): string {
