@@ -110,7 +110,7 @@ test("The installed status loads neither Node's fetch nor the library's API", as
 });
 
 test('The installed command prints the pages that its messages name', async () => {
-  for (const page of ['volumes.md', 'clones.md', 'runbook/QuorliteDiskFull.md']) {
+  for (const page of ['volumes.md', 'clones.md', 'deploy-run.md', 'runbook/QuorliteDiskFull.md']) {
     const args = ['node_modules/.bin/quorlite', 'help', page];
     assert.match(await run(application, process.execPath, args), /^# /);
   }
