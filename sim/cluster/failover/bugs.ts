@@ -18,6 +18,14 @@ export const FAILOVER_BUGS: Readonly<Record<string, Bug>> = {
     story: 'failover/dead',
     edits: [[REQUESTS, '{ uid, gracePeriodSeconds', '{ gracePeriodSeconds']],
   },
+  'failover: force ignores a volume without a fence': {
+    story: 'failover/dead',
+    edits: [[RULES, 'if (volume === null)', 'if (true)']],
+  },
+  'failover: a volume without a fence prevents the deletion': {
+    story: 'failover/dead',
+    edits: [[RULES, 'if (pod.graceSeconds === null) return', 'if (false) return']],
+  },
   'failover: a node without a majority takes all others for absent': {
     story: 'failover/dead',
     edits: [[ROUNDS, 'roll?.present ?? null', 'roll?.present ?? []']],

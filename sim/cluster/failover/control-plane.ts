@@ -9,14 +9,22 @@ export interface Workload {
   readonly name: string;
   /** A StatefulSet waits until the old pod is gone, and uses its name again. */
   readonly kind: 'ReplicaSet' | 'StatefulSet';
-  /** A `bystander` has only another driver's volume, and a `mixed` pod has both. */
-  readonly trait: 'plain' | 'bystander' | 'bare' | 'opted out' | 'mixed' | 'pinned';
+  /**
+   * A `bystander` has only another driver's volume. A `mixed` pod has both, and a `sharing` one has
+   * a second claim that is meant for many machines.
+   */
+  readonly trait: 'plain' | 'bystander' | 'bare' | 'opted out' | 'mixed' | 'sharing' | 'pinned';
   /** The machine of its first pod. */
   readonly home: string;
 }
 
 /** The namespace of all pods. */
 export const NAMESPACE = 'apps';
+
+/** Whether a workload must run again while its machine is down. */
+export function failsOver({ kind, trait }: Workload): boolean {
+  return trait === 'plain' || trait === 'sharing' || (trait === 'mixed' && kind === 'ReplicaSet');
+}
 
 /** The API server, the controllers and the scheduler. None of them notices a dead machine. */
 export class ControlPlane {
@@ -39,6 +47,15 @@ export class ControlPlane {
       spec: { csi, claimRef: { namespace: NAMESPACE, name } },
       status: { phase: 'Bound' },
     });
+    if (trait === 'sharing')
+      this.server.create('PersistentVolume', {
+        metadata: { name: `${name}-films` },
+        spec: {
+          accessModes: ['ReadWriteMany'],
+          claimRef: { namespace: NAMESPACE, name: `${name}-films` },
+        },
+        status: { phase: 'Bound' },
+      });
     this.workloads.push(workload);
     this.#createPod(workload);
   }
@@ -78,6 +95,7 @@ export class ControlPlane {
   #createPod(workload: Workload): void {
     const { name, kind, trait, home } = workload;
     const count = this.countOf(workload);
+    const films = { name: 'films', persistentVolumeClaim: { claimName: `${name}-films` } };
     const { metadata } = this.server.create('Pod', {
       metadata: {
         namespace: NAMESPACE,
@@ -90,6 +108,7 @@ export class ControlPlane {
         volumes: [
           { name: 'data', persistentVolumeClaim: { claimName: name } },
           { name: 'more', [trait === 'mixed' ? 'iscsi' : 'projected']: {} },
+          ...(trait === 'sharing' ? [films] : []),
         ],
       },
     });

@@ -3,7 +3,7 @@
  *
  * - It needs only the rights in `RIGHTS`.
  * - It deletes only pods that have a controller and one of its volumes, and have not opted out.
- * - It uses no force on a pod that also has a volume of another driver.
+ * - It uses no force on a pod that also has another driver's volume for one writer.
  * - It deletes pods only from a machine in trouble, and takes only such a machine's label.
  * - Before it uses force, the machine has lost its label.
  *

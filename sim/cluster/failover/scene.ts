@@ -1,7 +1,7 @@
 import { must } from '../../../src/base/pure/assert.ts';
 import { AttachScene, SOON_MS } from '../attach/scene.ts';
 import type { Machine } from '../machine.ts';
-import { ControlPlane, type Workload } from './control-plane.ts';
+import { ControlPlane, failsOver, type Workload } from './control-plane.ts';
 import { Kubelet, STEP_MS } from './kubelet.ts';
 import { FailoverModel } from './model.ts';
 
@@ -48,11 +48,11 @@ export class FailoverScene extends AttachScene {
     return this.kubelets.find(({ driver }) => driver?.targets.stateOf(uid) === 'live')?.machine;
   }
 
-  /** Waits until each plain workload runs, and not on `avoided`. */
+  /** Waits until each workload runs that can fail over, and not on `avoided`. */
   async expectRunning(withinMs: number, avoided?: Machine): Promise<void> {
-    const plain = this.plane.workloads.filter(({ trait }) => trait === 'plain');
+    const moving = this.plane.workloads.filter(failsOver);
     const complaint = await this.world.eventually(withinMs, () => {
-      const late = plain.find((one) => [undefined, avoided].includes(this.machineOf(one)));
+      const late = moving.find((one) => [undefined, avoided].includes(this.machineOf(one)));
       return late === undefined ? null : `${late.name} does not run after ${withinMs} ms`;
     });
     this.world.violate('pods', complaint);

@@ -5,7 +5,7 @@ import { timeText } from '../../../src/database/history/moment.ts';
 import { NO_API_FAULTS } from '../../kubernetes/api-link.ts';
 import { SOON_MS, valueOf } from '../attach/scene.ts';
 import { drawFaults, MILD_FAULTS } from '../draw-plan.ts';
-import { NAMESPACE } from './control-plane.ts';
+import { failsOver, NAMESPACE } from './control-plane.ts';
 import type { FailoverScene } from './scene.ts';
 
 /** The pods of a dead machine run elsewhere within this time. */
@@ -15,7 +15,8 @@ const FAILOVER_MS = 10_000;
 export async function loseMachine(scene: FailoverScene): Promise<void> {
   const { plane, draw } = scene;
   const victim = draw.pick(scene.hosts);
-  await scene.deploy(victim, 'bystander', 'bare', 'opted out', 'mixed', 'pinned', 'plain', 'plain');
+  await scene.deploy(victim, 'bystander', 'bare', 'opted out', 'pinned');
+  await scene.deploy(victim, 'mixed', 'mixed', 'sharing', 'plain', 'plain');
   // This node still sees the old pods when their replacements exist.
   scene.kubeletOf(scene.otherThan(victim)).faults.watchLagMsMax = 2000;
   scene.promises.troubled = [victim.id];
@@ -23,9 +24,10 @@ export async function loseMachine(scene: FailoverScene): Promise<void> {
   await scene.expectRunning(FAILOVER_MS, victim);
   await outage;
   const warnings = plane.server.list('Event').filter(({ reason }) => reason === 'NoFailover');
-  for (const { name, trait } of plane.workloads) {
+  for (const workload of plane.workloads) {
+    const { name, trait } = workload;
     const isWarned = warnings.some(({ involvedObject }) => involvedObject.name.startsWith(name));
-    const isSpared = trait !== 'plain' && trait !== 'bystander';
+    const isSpared = !failsOver(workload) && trait !== 'bystander';
     scene.expect(isWarned === isSpared, `the ${trait} pod has the wrong events`);
   }
   await scene.expectHealthy();
@@ -225,7 +227,7 @@ export async function misconfigure(scene: FailoverScene): Promise<void> {
 /** Nodes and their links to the API fail at random. Afterwards all pods run, and stay. */
 export async function failAtRandom(scene: FailoverScene): Promise<void> {
   const { draw, world, plane } = scene;
-  for (const trait of ['bystander', 'opted out', 'mixed', 'plain', 'plain'] as const)
+  for (const trait of ['bystander', 'opted out', 'mixed', 'sharing', 'plain'] as const)
     await scene.deploy(draw.pick(scene.hosts), trait);
   scene.promises.troubled = 'any';
   for (const fault of drawFaults(draw, MILD_FAULTS, { count: 6, untilMs: 1 })) {

@@ -12,7 +12,10 @@ export const EXCLUDED_LABEL: string = `${DRIVER}/excluded`;
 /** The label of a machine whose node can mount volumes. Each PersistentVolume requires it. */
 export const READY_LABEL: string = `${DRIVER}/ready`;
 
-/** The annotation of a pod that quorlite must never delete. Any value but `true` opts out. */
+/**
+ * The annotation of a pod that quorlite must never delete. Any value but `true` and `force` opts
+ * out. With `force`, the pod's other volumes do not prevent a deletion by force.
+ */
 export const FAILOVER_ANNOTATION: string = `${DRIVER}/failover`;
 
 /** The label in which Kubernetes numbers the versions of a DaemonSet's pods. */

@@ -59,17 +59,21 @@ test('get() keeps only the fields that quorlite reads', async () => {
   const script = new ScriptedTransport();
   const asking = script.api.get('Pod', KEY);
   const claim = { name: 'data', persistentVolumeClaim: { claimName: 'data' } };
+  const mount = { name: 'share', readOnly: true };
   await script.answer(/web$/, {
     metadata: {
       ...POD.metadata,
       managedFields: [],
       annotations: { other: 'x', 'csi.quorlite/a': 'y' },
     },
-    spec: { containers: [], volumes: [claim, { name: 'share', nfs: { path: '/' } }] },
+    spec: {
+      containers: [{ image: 'web', volumeMounts: [{ ...mount, mountPath: '/films' }] }],
+      volumes: [claim, { name: 'share', nfs: { path: '/' } }],
+    },
   });
   assert.deepEqual(await asking, {
     metadata: { ...POD.metadata, annotations: { 'csi.quorlite/a': 'y' } },
-    spec: { volumes: [claim, { name: 'share', nfs: {} }] },
+    spec: { containers: [{ volumeMounts: [mount] }], volumes: [claim, { name: 'share', nfs: {} }] },
   });
 });
 

@@ -55,15 +55,24 @@ export interface Pod {
     readonly nodeName?: string;
     readonly terminationGracePeriodSeconds?: number;
     readonly volumes?: readonly PodVolume[];
+    readonly containers?: readonly PodContainer[];
+    readonly initContainers?: readonly PodContainer[];
+    readonly ephemeralContainers?: readonly PodContainer[];
   };
   readonly status?: { readonly phase?: 'Pending' | 'Running' | 'Succeeded' | 'Failed' | 'Unknown' };
 }
 
-/** A volume of a pod: its name, and one source. Any source but these two is an empty object. */
+/** How a container uses the volumes of its pod. */
+export interface PodContainer {
+  readonly volumeMounts?: readonly { readonly name: string; readonly readOnly?: boolean }[];
+  readonly volumeDevices?: readonly { readonly name: string }[];
+}
+
+/** A volume of a pod: its name, and one source. Any source but these two has only `readOnly`. */
 export interface PodVolume {
   readonly name: string;
-  readonly persistentVolumeClaim?: { readonly claimName: string };
-  readonly csi?: { readonly driver: string };
+  readonly persistentVolumeClaim?: { readonly claimName: string; readonly readOnly?: boolean };
+  readonly csi?: { readonly driver: string; readonly readOnly?: boolean };
   readonly [source: string]: unknown;
 }
 

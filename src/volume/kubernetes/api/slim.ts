@@ -1,7 +1,7 @@
 /** Cuts objects down to the fields of `objects.ts`. Of a pod, that is a few percent. */
 
 import { DRIVER, GENERATION_LABEL } from '../names.ts';
-import type { KubeKind, KubeObjects, ObjectMeta, PodVolume } from './objects.ts';
+import type { KubeKind, KubeObjects, ObjectMeta, PodContainer, PodVolume } from './objects.ts';
 
 /** What to keep of a value: all, the listed fields, or the result of a function. */
 type Shape<T> =
@@ -36,6 +36,11 @@ const metadata: FieldShapes<ObjectMeta> = {
   ownerReferences: { kind: true, name: true, uid: true, controller: true },
 };
 
+const container: FieldShapes<PodContainer> = {
+  volumeMounts: { name: true, readOnly: true },
+  volumeDevices: { name: true },
+};
+
 const SHAPES: { readonly [K in KubeKind]: Shape<KubeObjects[K]> } = {
   Pod: {
     metadata,
@@ -43,6 +48,9 @@ const SHAPES: { readonly [K in KubeKind]: Shape<KubeObjects[K]> } = {
       nodeName: true,
       terminationGracePeriodSeconds: true,
       volumes: (volumes) => volumes.map(slimVolume),
+      containers: container,
+      initContainers: container,
+      ephemeralContainers: container,
     },
     status: { phase: true },
   },
@@ -77,6 +85,8 @@ function withKeptPrefixes(values: Readonly<Record<string, string>>): Record<stri
 
 function slimVolume({ name, persistentVolumeClaim, csi, ...others }: PodVolume): PodVolume {
   if (persistentVolumeClaim !== undefined) return { name, persistentVolumeClaim };
-  if (csi !== undefined) return { name, csi: { driver: csi.driver } };
-  return { name, ...Object.fromEntries(Object.keys(others).map((source) => [source, {}])) };
+  if (csi !== undefined)
+    return { name, csi: cut(csi, { driver: true, readOnly: true }) as typeof csi };
+  const sources = Object.keys(others).map((source) => [source, { readOnly: true }] as const);
+  return { name, ...(cut(others, Object.fromEntries(sources)) as Fields) };
 }

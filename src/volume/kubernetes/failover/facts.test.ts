@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { NamespacedMeta, PersistentVolume, Pod, PodVolume } from '../api/objects.ts';
+import { slim } from '../api/slim.ts';
 import { DRIVER, FAILOVER_ANNOTATION, GENERATION_LABEL } from '../names.ts';
-import { isRelevant, viewOf, type ViewSources } from './facts.ts';
+import { isRelevant, isRelevantVolume, viewOf, type ViewSources } from './facts.ts';
 
 const META = { namespace: 'shop', name: 'web', uid: 'web', resourceVersion: '1' };
 
@@ -15,7 +16,14 @@ const SOURCES: ViewSources = {
     volumeOf('web-scratch', DRIVER, 'Bound'),
     volumeOf('moved', DRIVER, 'Released'),
     volumeOf('moved', 'other', 'Bound'),
-  ],
+    otherVolume('disk', { accessModes: ['ReadWriteOnce'] }),
+    otherVolume('either', { accessModes: ['ReadOnlyMany', 'ReadWriteOnce'] }),
+    otherVolume('films', { accessModes: ['ReadWriteOnce', 'ReadWriteMany'] }),
+    otherVolume('library', { accessModes: ['ReadOnlyMany'] }),
+    otherVolume('device', { accessModes: ['ReadWriteMany'], volumeMode: 'Block' }),
+    otherVolume('sealed', { csi: { driver: 'other', volumeHandle: 'sealed', readOnly: true } }),
+    { ...otherVolume('released', { accessModes: ['ReadWriteMany'] }), status: {} },
+  ].filter(isRelevantVolume),
   targets: [],
   podUid: null,
 };
@@ -28,19 +36,62 @@ test('viewOf() has only the pods whose claims are bound to volumes of quorlite',
   assert.equal(factsOf(podOf([claim('data')], { namespace: 'blog' })), undefined);
 });
 
-test('viewOf() takes each volume for foreign that is not known to be local', () => {
-  const foreignOf = (volume: PodVolume) => factsOf(podOf([claim('data'), volume]))?.foreignVolume;
-  for (const source of ['emptyDir', 'projected', 'secret', 'configMap', 'hostPath'])
-    assert.equal(foreignOf({ name: 'more', [source]: {} }), null);
-  for (const source of ['csi', 'nfs', 'ephemeral', 'notInventedYet'])
-    assert.equal(foreignOf({ name: 'more', [source]: {} }), 'more');
-  assert.equal(foreignOf(claim('moved')), 'moved');
+const READS = { volumeMounts: [{ name: 'more', readOnly: true }] };
+const WRITES = { volumeMounts: [{ name: 'more' }] };
+
+/** A second volume and the other fields of its pod, by what the pod can do to the volume. */
+const SECOND_VOLUMES: Record<string, readonly (readonly [source: object, spec?: object])[]> = {
+  harmless: [
+    ...['emptyDir', 'projected', 'secret', 'configMap', 'hostPath'].map(sourceOf),
+    [claimed('sealed')],
+    [claimed('disk', true)],
+    [{ iscsi: { lun: 0, readOnly: true } }],
+    [{ csi: { driver: 'secrets', readOnly: true } }],
+    [claimed('disk'), { containers: [READS, {}], initContainers: [READS] }],
+  ],
+  shared: [
+    ...['nfs', 'cephfs', 'glusterfs', 'azureFile', 'csi', 'ephemeral'].map(sourceOf),
+    [claimed('films')],
+    [claimed('library')],
+  ],
+  exclusive: [
+    ...['iscsi', 'rbd', 'notInventedYet'].map(sourceOf),
+    ...['disk', 'device', 'either', 'moved', 'released', 'unbound'].map(
+      (name) => [claimed(name)] as const,
+    ),
+    [claimed('disk', false)],
+    [claimed('disk'), { containers: [READS, WRITES] }],
+    [claimed('disk'), { containers: [READS], initContainers: [WRITES] }],
+    [claimed('disk'), { containers: [READS], ephemeralContainers: [WRITES] }],
+    [claimed('disk'), { containers: [READS, { volumeDevices: [{ name: 'more' }] }] }],
+  ],
+};
+
+for (const [use, cases] of Object.entries(SECOND_VOLUMES))
+  test(`viewOf() knows the volumes of other drivers that are ${use}`, () => {
+    for (const [source, spec] of cases) {
+      const pod = podOf([claim('data'), { name: 'more', ...source }]);
+      const facts = factsOf(slim('Pod', { ...pod, spec: { ...pod.spec, ...spec } }));
+      assert.deepEqual(
+        [facts?.writesOtherVolume, facts?.exclusiveVolume],
+        [use !== 'harmless', use === 'exclusive' ? 'more' : null],
+        JSON.stringify([source, spec]),
+      );
+    }
+  });
+
+test('viewOf() finds an exclusive volume behind a shared one, unless the pod allows force', () => {
+  const volumes = [claim('data'), claim('films'), claim('disk')];
+  assert.equal(factsOf(podOf(volumes))?.exclusiveVolume, 'disk');
+  const exclusiveWith = (value: string) =>
+    factsOf(podOf(volumes, { annotations: { [FAILOVER_ANNOTATION]: value } }))?.exclusiveVolume;
+  assert.deepEqual(['true', 'force'].map(exclusiveWith), ['disk', null]);
 });
 
 test('viewOf() reads the annotation, and tells a controller from another owner', () => {
   const optsOut = (value: string) =>
     factsOf(podOf([claim('data')], { annotations: { [FAILOVER_ANNOTATION]: value } }))?.optsOut;
-  assert.deepEqual(['true', 'false', 'off'].map(optsOut), [false, true, true]);
+  assert.deepEqual(['true', 'force', 'false', 'off'].map(optsOut), [false, false, true, true]);
   const ownerReferences = [{ kind: 'ConfigMap', name: 'x', uid: 'x' }];
   assert.equal(factsOf(podOf([claim('data')], { ownerReferences }))?.controller, null);
 });
@@ -80,6 +131,19 @@ function podOf(volumes: readonly PodVolume[], metadata: Partial<NamespacedMeta> 
 
 function claim(name: string): PodVolume {
   return { name, persistentVolumeClaim: { claimName: name } };
+}
+
+function sourceOf(key: string): readonly [object] {
+  return [{ [key]: {} }];
+}
+
+function claimed(claimName: string, readOnly?: boolean): object {
+  return { persistentVolumeClaim: { claimName, readOnly } };
+}
+
+function otherVolume(name: string, spec: PersistentVolume['spec']): PersistentVolume {
+  const volume = volumeOf(name, 'other', 'Bound');
+  return { ...volume, spec: { ...volume.spec, ...spec } };
 }
 
 function volumeOf(name: string, driver: string, phase: 'Bound' | 'Released'): PersistentVolume {

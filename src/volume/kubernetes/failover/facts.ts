@@ -8,8 +8,10 @@ import {
   type Pod,
   type PodVolume,
 } from '../api/objects.ts';
+import { isOfDriver } from '../claims/persistent-volume.ts';
 import type { PodTarget } from '../csi/pod-targets.ts';
-import { DRIVER, FAILOVER_ANNOTATION, GENERATION_LABEL, READY_LABEL } from '../names.ts';
+import { FAILOVER_ANNOTATION, GENERATION_LABEL, READY_LABEL } from '../names.ts';
+import { type OtherVolumeUse, useOf, useOfPersistent } from './other-volumes.ts';
 
 /** A machine of Kubernetes. Its name is the id of its node. */
 export interface MachineFacts {
@@ -29,8 +31,10 @@ export interface PodFacts {
   /** Equal for a pod and its replacements. */
   readonly lineage: string;
   readonly optsOut: boolean;
-  /** The name of a volume that another driver provides, and that may have no fence. */
-  readonly foreignVolume: string | null;
+  /** Whether it can write a volume of another driver that outlasts its machine. */
+  readonly writesOtherVolume: boolean;
+  /** The name of such a volume that must not get a second writer, unless the pod allows force. */
+  readonly exclusiveVolume: string | null;
   readonly isFinished: boolean;
   /** The grace period of its deletion. Null unless it is being deleted. */
   readonly graceSeconds: number | null;
@@ -54,23 +58,11 @@ export interface ViewSources {
   readonly podUid: string | null;
 }
 
-/** The keys of a pod's volume that two machines cannot both write. */
-const LOCAL_SOURCES = [
-  'configMap',
-  'downwardAPI',
-  'emptyDir',
-  'gitRepo',
-  'hostPath',
-  'image',
-  'projected',
-  'secret',
-];
-
 const WORST_FIRST = ['dead', 'waiting', 'live'] as const;
 
 /** Reduces the objects to facts. Pods without a volume of quorlite are left out. */
 export function viewOf(sources: ViewSources): KubernetesView {
-  const ownClaims = new Set(sources.volumes.flatMap(ownClaimOf));
+  const bound = new Map(sources.volumes.flatMap(boundClaimOf));
   const targets = Map.groupBy(sources.targets, ({ podUid }) => podUid);
   const drivers = driversOf(sources);
   return {
@@ -80,9 +72,7 @@ export function viewOf(sources: ViewSources): KubernetesView {
       isCordoned: spec?.unschedulable === true,
       driver: drivers.get(metadata.name) ?? null,
     })),
-    pods: sources.pods.flatMap((pod) =>
-      factsOf(pod, ownClaims, targets.get(pod.metadata.uid) ?? []),
-    ),
+    pods: sources.pods.flatMap((pod) => factsOf(pod, bound, targets.get(pod.metadata.uid) ?? [])),
   };
 }
 
@@ -92,10 +82,16 @@ export function isRelevant(pod: Pod): boolean {
   return hasClaim || controllerOf(pod)?.kind === 'DaemonSet';
 }
 
+/** Whether `viewOf` may need a PersistentVolume. */
+export function isRelevantVolume(persistent: PersistentVolume): boolean {
+  return isOfDriver(persistent) || useOfPersistent(persistent) !== 'exclusive';
+}
+
 /** A volume that is released or reserved names a claim too, which may now have another volume. */
-function ownClaimOf({ spec, status }: PersistentVolume): string[] {
-  if (spec.csi?.driver !== DRIVER || status?.phase !== 'Bound') return [];
-  return spec.claimRef === undefined ? [] : [keyText(spec.claimRef)];
+function boundClaimOf(persistent: PersistentVolume): [string, PersistentVolume][] {
+  const { claimRef } = persistent.spec;
+  const isBound = claimRef !== undefined && persistent.status?.phase === 'Bound';
+  return isBound ? [[keyText(claimRef), persistent]] : [];
 }
 
 function driversOf({ pods, podUid }: ViewSources): Map<string, MachineFacts['driver']> {
@@ -115,14 +111,18 @@ function driversOf({ pods, podUid }: ViewSources): Map<string, MachineFacts['dri
 
 function factsOf(
   pod: Pod,
-  ownClaims: ReadonlySet<string | null>,
+  bound: ReadonlyMap<string | null, PersistentVolume>,
   targets: readonly PodTarget[],
 ): PodFacts[] {
   const { namespace, name, uid, annotations, deletionGracePeriodSeconds } = pod.metadata;
   const { nodeName: machine, volumes = [] } = pod.spec;
-  const isOwn = (volume: PodVolume): boolean => ownClaims.has(claimOf(pod, volume));
-  const isLocal = (volume: PodVolume): boolean => LOCAL_SOURCES.some((key) => key in volume);
-  if (machine === undefined || !(targets.length > 0 || volumes.some(isOwn))) return [];
+  const useIn = (volume: PodVolume): OtherVolumeUse | 'own' => {
+    const persistent = bound.get(claimOf(pod, volume));
+    return persistent && isOfDriver(persistent) ? 'own' : useOf(pod, volume, persistent);
+  };
+  const { own, shared, exclusive } = Object.groupBy(volumes, useIn);
+  if (machine === undefined || (targets.length === 0 && own === undefined)) return [];
+  const wish = annotations?.[FAILOVER_ANNOTATION] ?? 'true';
   const controller = controllerOf(pod);
   const claimNames = volumes.flatMap((volume) => volume.persistentVolumeClaim?.claimName ?? []);
   const facts: PodFacts = {
@@ -130,8 +130,9 @@ function factsOf(
     machine,
     controller: controller?.kind ?? null,
     lineage: [controller?.uid, ...claimNames].join('/'),
-    optsOut: (annotations?.[FAILOVER_ANNOTATION] ?? 'true') !== 'true',
-    foreignVolume: volumes.find((volume) => !isOwn(volume) && !isLocal(volume))?.name ?? null,
+    optsOut: wish !== 'true' && wish !== 'force',
+    writesOtherVolume: shared !== undefined || exclusive !== undefined,
+    exclusiveVolume: wish === 'force' ? null : (exclusive?.[0]?.name ?? null),
     isFinished: pod.status?.phase === 'Succeeded' || pod.status?.phase === 'Failed',
     graceSeconds: deletionGracePeriodSeconds ?? null,
     mount: WORST_FIRST.find((state) => targets.some((one) => one.state === state)) ?? 'none',

@@ -85,9 +85,22 @@ export class FailoverRequests {
           `but quorlite does not delete it: ${reason}`;
         return this.#api.event('Pod', pod.key, { type: 'Warning', reason: 'NoFailover', message });
       }
+      case 'withhold force':
+        return this.#warnWithoutForce(step.pod, step.volume);
       case 'stop':
         return;
     }
+  }
+
+  #warnWithoutForce({ key, machine, controller }: PodFacts, volume: string): void {
+    // A StatefulSet makes no replacement while the old pod exists.
+    const reason = controller === 'StatefulSet' ? 'NoFailover' : 'FailoverWithoutForce';
+    const message =
+      `${CAUSES.absent(machine)}. quorlite does not delete this pod by force: its volume ` +
+      `${volume} belongs to another driver, and could get two writers. If no replacement starts, ` +
+      `make sure that ${machine} is off, and run: ` +
+      `kubectl -n ${key.namespace} delete pod ${key.name} --force`;
+    this.#api.event('Pod', key, { type: 'Warning', reason, message });
   }
 
   async #setLabel(machine: string, value: 'true' | null): Promise<void> {

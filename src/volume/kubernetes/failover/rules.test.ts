@@ -18,7 +18,8 @@ const POD: PodFacts = {
   controller: 'ReplicaSet',
   lineage: 'web',
   optsOut: false,
-  foreignVolume: null,
+  writesOtherVolume: false,
+  exclusiveVolume: null,
   isFinished: false,
   graceSeconds: null,
   mount: 'live',
@@ -28,6 +29,8 @@ const BARE = { isLabelled: false };
 const OLD = { driver: { generation: 1, isStopping: false } };
 const NEW = { driver: { generation: 2, isStopping: false } };
 const DEAD = { mount: 'dead' } as const;
+const SHARED = { writesOtherVolume: true };
+const DISK = { ...SHARED, exclusiveVolume: 'disk' };
 const UNFIT: Case = { state: 'unfit', a: BARE };
 const STOPPING: Case = { state: 'stopping', a: BARE };
 const ROLLOUT: Case = { isEvacuating: true, b: NEW };
@@ -54,12 +57,15 @@ const CASES: readonly (readonly [what: string, given: Case, steps: string])[] = 
   ['spares a static pod', absent({ controller: 'Node' }), 'spare: .*static pod'],
   ['spares a DaemonSet', absent({ controller: 'DaemonSet' }), 'spare: .*cannot move'],
   ['spares a pod that opts out', absent({ optsOut: true }), 'spare: .*csi.quorlite/failover'],
-  ['spares another driver', absent({ foreignVolume: 'nfs' }), 'spare: its volume nfs .*'],
+  ['uses force beside a shared volume', absent(SHARED), 'absent 0'],
+  ['uses none beside an exclusive one', absent(DISK), 'absent null'],
+  ['then says why the pod stays', absent({ ...DISK, graceSeconds: 30 }), 'withhold force disk'],
+  ['spares such a pod if it is bare', absent({ ...DISK, controller: null }), 'spare: no contr.*'],
   ['spares a pinned pod', { ...absent(), pinned: new Set(['uid']) }, 'spare: .*nodeName.*'],
 
   ['replaces a pod with a dead mount', { pod: DEAD }, 'dead mount 1'],
   ['does so for a DaemonSet', { pod: { ...DEAD, controller: 'DaemonSet' } }, 'dead mount 1'],
-  ['gives another volume time', { pod: { ...DEAD, foreignVolume: 'nfs' } }, 'dead mount null'],
+  ['gives another volume time', { pod: { ...DEAD, ...SHARED } }, 'dead mount null'],
   ['shortens the grace of a dead mount', { pod: { ...DEAD, graceSeconds: 30 } }, 'dead mount 1'],
   ['deletes a pod once', { pod: { ...DEAD, graceSeconds: 1 } }, ''],
   ['warns of a dead mount that stays', { pod: { ...DEAD, controller: null } }, 'spare: .*'],
@@ -69,7 +75,8 @@ const CASES: readonly (readonly [what: string, given: Case, steps: string])[] = 
   ['moves its waiting pod', { ...UNFIT, pod: { mount: 'waiting' } }, 'unfit 0'],
   ['moves none to nowhere', { ...UNFIT, b: BARE, c: BARE, pod: { mount: 'waiting' } }, ''],
   ['uses no force when cut off', { ...UNFIT, present: null, pod: DEAD }, 'dead mount 1'],
-  ['forces no other volume', { ...UNFIT, pod: { ...DEAD, foreignVolume: 'nfs' } }, 'unfit null'],
+  ['forces no exclusive volume', { ...UNFIT, pod: { ...DEAD, ...DISK } }, 'unfit null'],
+  ['forces a shared one', { ...UNFIT, pod: { ...DEAD, ...SHARED } }, 'unfit 0'],
 
   ['unlabels a stopping node first', { state: 'stopping' }, 'unlabel a'],
   ['does so without pods', { state: 'stopping', pods: [] }, 'unlabel a'],
@@ -126,5 +133,6 @@ function factsOf(given: Case): FailoverFacts {
 function textOf(step: FailoverStep): string {
   if (step.kind === 'delete') return `${step.cause} ${step.graceSeconds}`;
   if (step.kind === 'spare') return `spare: ${step.reason}`;
+  if (step.kind === 'withhold force') return `${step.kind} ${step.volume}`;
   return step.kind === 'stop' ? 'stop' : `${step.kind} ${step.machine}`;
 }

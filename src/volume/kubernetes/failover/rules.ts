@@ -3,7 +3,7 @@
  *
  * 1. A node that can hold volumes labels its machine. Each PersistentVolume requires the label.
  * 2. When the catalog's leader finds a node absent, the others take its label, and then delete its
- *    pods by force.
+ *    pods. They use force, unless another driver's volume could then get two writers.
  * 3. A node deletes its own pods whose mounts are dead, or which it cannot give a mount.
  * 4. Before a node stops, it drops its label, deletes its pods, and waits until they are gone.
  *
@@ -52,7 +52,11 @@ export type FailoverStep =
       readonly cause: MoveCause;
       readonly reason: string;
     }
+  /** The pod is deleted, but stays until its machine returns, for the sake of `volume`. */
+  | { readonly kind: 'withhold force'; readonly pod: PodFacts; readonly volume: string }
   | { readonly kind: 'stop' };
+
+const IMMOVABLE = 'the pod of a DaemonSet cannot move';
 
 /** Returns what this node must do now. */
 export function failoverSteps(facts: FailoverFacts): FailoverStep[] {
@@ -73,7 +77,7 @@ export function failoverSteps(facts: FailoverFacts): FailoverStep[] {
     if (isAbsent(facts, machine)) steps.push({ kind: 'unlabel', machine });
   for (const pod of pods)
     if (isAbsent(facts, pod.machine) && !labelled.includes(pod.machine))
-      steps.push(...stepsOfMove(facts, pod, { cause: 'absent', graceSeconds: 0 }));
+      steps.push(...stepsOfAbsence(facts, pod));
   for (const pod of ownPods) {
     const move = moveOfOwn(facts, pod);
     if (move !== null) steps.push(...stepsOfMove(facts, pod, move));
@@ -123,15 +127,26 @@ function isAbsent({ self, present }: FailoverFacts, machine: string): boolean {
   return present !== null && machine !== self.name && !present.includes(machine);
 }
 
+function stepsOfAbsence(facts: FailoverFacts, pod: PodFacts): FailoverStep[] {
+  const cause = 'absent';
+  const reason = reasonToSpare(facts, pod) ?? (pod.controller === 'DaemonSet' ? IMMOVABLE : null);
+  if (reason !== null) return [{ kind: 'spare', pod, cause, reason }];
+  const volume = pod.exclusiveVolume;
+  if (volume === null) return [{ kind: 'delete', pod, cause, graceSeconds: 0 }];
+  if (pod.graceSeconds === null) return [{ kind: 'delete', pod, cause, graceSeconds: null }];
+  return [{ kind: 'withhold force', pod, volume }];
+}
+
 function moveOfOwn(facts: FailoverFacts, pod: PodFacts): PodMove | null {
   const { self, state } = facts;
   if (state === 'unsure' || (state !== 'fit' && self.isLabelled)) return null;
+  const allowsForce = pod.controller !== 'DaemonSet' && pod.exclusiveVolume === null;
   // A hanging disk stops kubelet too, so the pods of an unfit node must not wait for kubelet.
   if (state === 'unfit' && pod.mount !== 'live' && destinationsOf(facts).length > 0)
-    return { cause: 'unfit', graceSeconds: reasonAgainstForce(pod) === null ? 0 : null };
+    return { cause: 'unfit', graceSeconds: allowsForce ? 0 : null };
   // kubelet restarts a killed container on the dead mount, where it has nothing to save.
   if (pod.mount === 'dead')
-    return { cause: 'dead mount', graceSeconds: pod.foreignVolume === null ? 1 : null };
+    return { cause: 'dead mount', graceSeconds: pod.writesOtherVolume ? null : 1 };
   if (state === 'fit' || state === 'unfit') return null;
   const isEarly = state === 'leaving' && destinationsOf(facts).some((to) => isOutdated(facts, to));
   return isEarly ? null : { cause: 'stopping', graceSeconds: null };
@@ -140,7 +155,7 @@ function moveOfOwn(facts: FailoverFacts, pod: PodFacts): PodMove | null {
 function stepsOfMove(facts: FailoverFacts, pod: PodFacts, move: PodMove): FailoverStep[] {
   const { cause, graceSeconds } = move;
   if (pod.graceSeconds !== null && pod.graceSeconds <= (graceSeconds ?? Infinity)) return [];
-  const reason = reasonToSpare(facts, pod) ?? (graceSeconds === 0 ? reasonAgainstForce(pod) : null);
+  const reason = reasonToSpare(facts, pod);
   if (reason !== null) return [{ kind: 'spare', pod, cause, reason }];
   return [{ kind: 'delete', pod, ...move }];
 }
@@ -151,10 +166,4 @@ function reasonToSpare({ pinned }: FailoverFacts, pod: PodFacts): string | null 
   if (pod.controller === 'Node') return 'it is a static pod';
   if (!pinned.has(pod.key.uid)) return null;
   return 'its replacements return here. Remove its nodeName, or give its volume the nodeAffinity';
-}
-
-function reasonAgainstForce({ controller, foreignVolume }: PodFacts): string | null {
-  if (controller === 'DaemonSet') return 'the pod of a DaemonSet cannot move';
-  if (foreignVolume === null) return null;
-  return `its volume ${foreignVolume} belongs to another driver, and could get two writers`;
 }

@@ -2,8 +2,7 @@ import type { Scope } from '../../../base/system/scope.ts';
 import type { KubeNode, PersistentVolume, Pod } from '../api/objects.ts';
 import type { KubernetesApi, ObjectCache } from '../api/port.ts';
 import type { PodTargets } from '../csi/pod-targets.ts';
-import { DRIVER } from '../names.ts';
-import { isRelevant, type KubernetesView, viewOf } from './facts.ts';
+import { isRelevant, isRelevantVolume, type KubernetesView, viewOf } from './facts.ts';
 
 /** Where a node learns of machines and pods. */
 export interface WatchSources {
@@ -40,11 +39,10 @@ export class FailoverWatches {
       this.#view = null;
       listener();
     };
-    const isOwn = ({ spec }: PersistentVolume): boolean => spec.csi?.driver === DRIVER;
     this.#sources = sources;
     this.#nodes = api.watch('Node', scope, { onChange });
     this.#pods = api.watch('Pod', scope, { onChange, keeps: isRelevant });
-    this.#volumes = api.watch('PersistentVolume', scope, { onChange, keeps: isOwn });
+    this.#volumes = api.watch('PersistentVolume', scope, { onChange, keeps: isRelevantVolume });
     targets.onChange(onChange);
   }
 
