@@ -7,6 +7,8 @@ const ROUNDS = 'volume/kubernetes/failover/failover.ts';
 const REQUESTS = 'volume/kubernetes/failover/requests.ts';
 const WATCHES = 'volume/kubernetes/failover/watches.ts';
 const ROLL_CALL = 'cluster/control/roll-call.ts';
+const REPRIEVES = 'cluster/control/reprieves.ts';
+const WATCH = 'cluster/control/watch.ts';
 
 /** The bugs, by name. */
 export const FAILOVER_BUGS: Readonly<Record<string, Bug>> = {
@@ -37,6 +39,26 @@ export const FAILOVER_BUGS: Readonly<Record<string, Bug>> = {
   'failover: the leader calls only holders': {
     story: 'failover/idle',
     edits: [[ROLL_CALL, 'await watch.claimsOf(id);', '']],
+  },
+  'failover: a false verdict repeats itself': {
+    story: 'failover/starved',
+    edits: [[WATCH, 'claims === null && this.reprieves.has(holder)', 'false']],
+  },
+  'failover: a reprieve ends with the connection': {
+    story: 'failover/starved',
+    edits: [[WATCH, '(isDown && !this.reprieves.has(holder))', 'isDown']],
+  },
+  'failover: only the leader knows a reprieve': {
+    story: 'failover/starved',
+    edits: [[ROLL_CALL, 'roll.reprieves ?? []', '[]']],
+  },
+  'failover: a machine that has died gets a reprieve': {
+    story: 'failover/dead-twice',
+    edits: [[REPRIEVES, ' || clock.now() - uptimeMs > overdue.sinceMs', '']],
+  },
+  'failover: a volume without a pod stays lost': {
+    story: 'failover/removed',
+    edits: [[ROUNDS, 'this.isChosen ? this.#watches.podlessVolumes : []', '[]']],
   },
   'failover: a node without the API serves the claims': {
     story: 'failover/blind-leader',

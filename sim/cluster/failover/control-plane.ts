@@ -60,6 +60,16 @@ export class ControlPlane {
     this.#createPod(workload);
   }
 
+  /** Deletes a workload and its pods. Its claim stays. */
+  remove(workload: Workload): void {
+    this.workloads.splice(this.workloads.indexOf(workload), 1);
+    for (const { metadata } of this.podsOf(workload)) this.server.delete('Pod', metadata);
+  }
+
+  setCordoned(name: string, unschedulable: boolean): void {
+    this.server.patch('Node', { name }, { spec: { unschedulable } });
+  }
+
   workloadOf(pod: Pod): Workload | undefined {
     return this.#created.get(pod.metadata.uid);
   }
@@ -85,7 +95,8 @@ export class ControlPlane {
         workload.kind === 'StatefulSet' || metadata.deletionTimestamp === undefined;
       if (!this.podsOf(workload).some(blocks)) this.#createPod(workload);
     }
-    const names = this.server.list('Node').map(({ metadata }) => metadata.name);
+    const open = this.server.list('Node').filter(({ spec }) => spec?.unschedulable !== true);
+    const names = open.map(({ metadata }) => metadata.name);
     const labelled = names.filter((name) => this.isLabelled(name));
     for (const { metadata, spec } of this.server.list('Pod'))
       if (spec.nodeName === undefined && labelled.length > 0)

@@ -50,6 +50,24 @@ export async function loseIdleMachine(scene: FailoverScene): Promise<void> {
   await scene.expectRunning(SOON_MS);
 }
 
+/** A workload is removed while its machine is down. Only a volume with a pod stays lost. */
+export async function removeWorkload(scene: FailoverScene): Promise<void> {
+  const { plane } = scene;
+  const victim = scene.draw.pick(scene.hosts);
+  await scene.deploy(victim, 'plain', 'plain');
+  for (const { id } of scene.hosts) plane.setCordoned(id, true);
+  scene.promises.troubled = [victim.id];
+  scene.kubeletOf(victim).powerOff();
+  await scene.expectSoon(`${victim.id} keeps its label`, () => !plane.isLabelled(victim.id));
+  plane.remove(must(plane.workloads[0], () => 'No workload'));
+  victim.start();
+  await scene.world.sleep(45_000);
+  await scene.expectState('app0', 'lost');
+  await scene.world.sleep(30_000);
+  await scene.expectState('app0', 'free');
+  await scene.expectState('app1', 'lost');
+}
+
 /** A machine dies while the leader has no API. Of two machines, the leader may be the witness. */
 export async function blindLeader(scene: FailoverScene): Promise<void> {
   const leader = scene.catalogLeader;

@@ -19,8 +19,10 @@ import {
   loseKubelet,
   loseMachine,
   misconfigure,
+  removeWorkload,
   rollOut,
 } from './scripts.ts';
+import { dieTwice, starveMachine } from './starvation.ts';
 
 const SCRIPTED: Partial<Plan> = {
   volume: { journalModes: [], handlesFiles: false },
@@ -34,6 +36,11 @@ export const FAILOVER_STORIES: readonly Story[] = [
   { ...storyOf('failover', failAtRandom, (draw) => ({ roles: draw.pick(CLUSTERS) })), weight: 8 },
   storyOf('failover/dead', loseMachine),
   storyOf('failover/idle', loseIdleMachine),
+  storyOf('failover/removed', removeWorkload),
+  storyOf('failover/starved', starveMachine, (draw) => ({
+    roles: [...voters(2), draw.pick(['voter', 'voter', 'witness'] as const)],
+  })),
+  storyOf('failover/dead-twice', dieTwice),
   storyOf('failover/blind-leader', blindLeader, (draw) => ({
     roles: [...voters(2), draw.pick(['voter', 'witness'] as const)],
   })),

@@ -5,6 +5,7 @@
  * - A node is absent by the rule that ends tenures (`Watch.claimsOf`), and only once it has none.
  * - A majority confirms the leader after each question, so a former leader gives no verdict.
  * - The leader calls the members only while some node keeps asking.
+ * - Questions and answers carry the reprieves, so that the next leader knows them.
  */
 
 import { decodeText, encodeText } from '../../base/pure/bytes.ts';
@@ -15,6 +16,7 @@ import { abortable } from '../../base/system/abortable.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import type { HeldTenureParts } from './held-tenure.ts';
 import { Peers } from './peers.ts';
+import type { ReprieveList } from './reprieves.ts';
 
 /** The leader's answer. */
 export interface Roll {
@@ -22,10 +24,15 @@ export interface Roll {
   readonly present: readonly NodeId[];
   /** The node for work that one should do alone: the first that has recently volunteered. */
   readonly chosen: NodeId | null;
+  /** A node of 0.7 sends none. */
+  readonly reprieves?: ReprieveList;
 }
 
+/** A node of 0.7 sends only `volunteer`. */
 interface RollQuestion {
   readonly volunteer: NodeId | null;
+  readonly asker?: { readonly id: NodeId; readonly uptimeMs: number };
+  readonly reprieves?: ReprieveList;
 }
 
 /** The pause between the leader's calls to one member. */
@@ -40,10 +47,12 @@ export class RollCall {
   readonly #peers: Peers<RollQuestion>;
   readonly #called = new Set<NodeId>();
   readonly #volunteersUntil = new Map<NodeId, number>();
+  readonly #startedAt: number;
   #callsUntil = -Infinity;
 
   constructor(parts: HeldTenureParts) {
     this.#parts = parts;
+    this.#startedAt = parts.clock.now();
     this.#peers = new Peers(parts.node, TOPIC.rollCall, async (question) =>
       encodeText(JSON.stringify(await this.#answer(question))),
     );
@@ -51,8 +60,12 @@ export class RollCall {
 
   /** Call it each second. @throws {QuorliteError} unless a leader with a majority answers */
   async ask({ volunteers }: { readonly volunteers: boolean }): Promise<Roll> {
-    const { agent, catalog, node, scope, watch } = this.#parts;
-    const question = { volunteer: volunteers ? node.id : null };
+    const { agent, catalog, clock, node, scope, watch } = this.#parts;
+    const question = {
+      volunteer: volunteers ? node.id : null,
+      asker: { id: node.id, uptimeMs: Math.floor(clock.now() - this.#startedAt) },
+      reprieves: watch.reprieves.list(),
+    };
     const leader = catalog.leader()?.id;
     if (leader === undefined) throw noLeader();
     if (leader === node.id) return await this.#answer(question);
@@ -64,14 +77,19 @@ export class RollCall {
     try {
       const patience = { timeoutMs: watch.silenceMs };
       const answer = await abortable(() => this.#peers.ask(leader, question, patience), signal);
-      return JSON.parse(decodeText(answer)) as Roll;
+      const roll = JSON.parse(decodeText(answer)) as Roll;
+      watch.reprieves.adopt(roll.reprieves ?? []);
+      watch.reprieves.forgetSilences();
+      return roll;
     } finally {
       asking.stop();
     }
   }
 
-  async #answer({ volunteer }: RollQuestion): Promise<Roll> {
+  async #answer({ volunteer, asker, reprieves = [] }: RollQuestion): Promise<Roll> {
     const { agent, clock, node, scope, watch } = this.#parts;
+    watch.reprieves.adopt(reprieves);
+    if (asker !== undefined) watch.reprieves.onHeard(asker.id, asker.uptimeMs);
     this.#callsUntil = clock.now() + extendedMs(INTEREST_MS, node);
     if (volunteer !== null) this.#volunteersUntil.set(volunteer, this.#callsUntil);
     await agent.catchUp(watch.silenceMs);
@@ -85,7 +103,7 @@ export class RollCall {
     for (const [id, until] of this.#volunteersUntil)
       if (until < clock.now() || !present.has(id)) this.#volunteersUntil.delete(id);
     const [chosen = null] = this.#volunteersUntil.keys();
-    return { present: [...present], chosen };
+    return { present: [...present], chosen, reprieves: watch.reprieves.list() };
   }
 
   async #call(id: NodeId): Promise<void> {

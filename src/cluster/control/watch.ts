@@ -1,13 +1,17 @@
 import { decodeText, encodeText } from '../../base/pure/bytes.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
-import { SILENT_TIMEOUTS } from '../../base/pure/silence.ts';
+import { defaultCutOffMs, SILENT_TIMEOUTS } from '../../base/pure/silence.ts';
 import { isExpected, isOperational, isTransient } from '../../base/system/failures.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import type { Catalog } from '../catalog/records.ts';
 import { APPLICATION, type TenureId, type TenureSubject, vacate } from '../catalog/tenures.ts';
 import { type Parts, STEP_MS } from './parts.ts';
 import { Peers } from './peers.ts';
+import { Reprieves } from './reprieves.ts';
+
+/** What a node has claimed. Null if it has not answered, but may live. */
+type HolderAnswer = readonly TenureSubject[] | 'gone' | null;
 
 /** A node holds its answer for this long, so that a broken connection is noticed at once. */
 const HOLD_MS = 250;
@@ -28,6 +32,8 @@ export class Watch {
   readonly claimed: Set<TenureSubject> = new Set();
   /** The nodes that `claimsOf` has last found down or silent. */
   readonly silent: Set<NodeId> = new Set();
+  /** The nodes that may be silent for longer. Only a roll call grants that. */
+  readonly reprieves: Reprieves;
   readonly #parts: Parts;
   readonly #peers: Peers<null>;
   readonly #watched = new Set<NodeId>();
@@ -37,6 +43,7 @@ export class Watch {
   constructor(parts: Parts) {
     const { node, clock } = parts;
     this.#parts = parts;
+    this.reprieves = new Reprieves(parts);
     this.#connectedAt = clock.now() + SILENT_TIMEOUTS * node.electionTimeoutMs;
     this.#peers = new Peers(node, TOPIC.activeCopy, async () => encodeClaims(await this.#answer()));
   }
@@ -59,24 +66,35 @@ export class Watch {
 
   /** Returns what a node has claimed, or nothing if it is down or has been silent for too long. */
   async claimsOf(holder: NodeId): Promise<readonly TenureSubject[]> {
-    const { node, clock, scope } = this.#parts;
+    const { node, clock } = this.#parts;
     if (holder === node.id) return await this.#answer();
-    const dueAt = clock.now() + this.silenceMs;
+    const askedAt = clock.now();
+    const dueAt = askedAt + this.silenceMs;
     let claims = await this.#ask(holder);
     // An earlier failure is a broken connection, and a much later one is a pause of this node.
     // Neither shows that the holder was silent, so its time begins then.
     const wasSilent = clock.now() >= dueAt && clock.now() < dueAt + LATE_SHARE * this.silenceMs;
     const deadline = wasSilent ? dueAt : clock.now() + this.silenceMs;
-    while (claims === null && clock.now() < deadline && !scope.isStopped) {
-      await scope.sleep(AGAIN_MS);
-      claims = await this.#ask(holder);
-    }
-    if (claims === null) this.silent.add(holder);
-    return claims ?? [];
+    claims ??= await this.#askUntil(holder, deadline);
+    if (claims === null || claims === 'gone') this.reprieves.onOverdue(holder, askedAt);
+    if (claims === null && this.reprieves.has(holder))
+      claims = await this.#askUntil(holder, clock.now() + defaultCutOffMs(node));
+    if (claims !== null && claims !== 'gone') return claims;
+    this.silent.add(holder);
+    return [];
   }
 
-  /** Returns null if the node has not answered, but may live. */
-  async #ask(holder: NodeId): Promise<readonly TenureSubject[] | null> {
+  async #askUntil(holder: NodeId, deadline: number): Promise<HolderAnswer> {
+    const { clock, scope } = this.#parts;
+    let answer: HolderAnswer = null;
+    while (answer === null && clock.now() < deadline && !scope.isStopped) {
+      await scope.sleep(AGAIN_MS);
+      answer = await this.#ask(holder);
+    }
+    return answer;
+  }
+
+  async #ask(holder: NodeId): Promise<HolderAnswer> {
     const { node, clock, scope } = this.#parts;
     const patience = { timeoutMs: this.silenceMs };
     try {
@@ -88,10 +106,10 @@ export class Watch {
       // A process that starts or stops answers with an error, and holds nothing.
       const hasRefused = !isExpected(error, ['unavailable', 'unknown-outcome']);
       const isMember = node.members.some(({ id }) => id === holder);
-      const isGone = hasRefused || !isMember || node.opened.transport.isDown?.(holder) === true;
-      if (!isGone || clock.now() < this.#connectedAt) return null;
-      this.silent.add(holder);
-      return [];
+      // The transport also takes a long silence for a death.
+      const isDown = node.opened.transport.isDown?.(holder) === true;
+      const isGone = hasRefused || !isMember || (isDown && !this.reprieves.has(holder));
+      return isGone && clock.now() >= this.#connectedAt ? 'gone' : null;
     }
   }
 

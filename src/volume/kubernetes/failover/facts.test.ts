@@ -4,7 +4,13 @@ import { test } from 'node:test';
 import type { NamespacedMeta, PersistentVolume, Pod, PodVolume } from '../api/objects.ts';
 import { slim } from '../api/slim.ts';
 import { DRIVER, FAILOVER_ANNOTATION, GENERATION_LABEL } from '../names.ts';
-import { isRelevant, isRelevantVolume, viewOf, type ViewSources } from './facts.ts';
+import {
+  isRelevant,
+  isRelevantVolume,
+  podlessVolumesOf,
+  viewOf,
+  type ViewSources,
+} from './facts.ts';
 
 const META = { namespace: 'shop', name: 'web', uid: 'web', resourceVersion: '1' };
 
@@ -119,6 +125,14 @@ test("viewOf() takes generations only from quorlite's own DaemonSet", () => {
     machines.map(({ driver }) => driver?.generation),
     [9, 10, undefined],
   );
+});
+
+test('podlessVolumesOf() counts a pod that waits or is being deleted, and no finished one', () => {
+  const podless = (pod: Pod) => podlessVolumesOf({ ...SOURCES, pods: [pod] });
+  const pod = podOf([claim('data'), claim('moved')], { deletionGracePeriodSeconds: 30 });
+  assert.deepEqual(podless(pod), ['web-scratch', 'moved']);
+  assert.deepEqual(podless({ ...pod, spec: { volumes: [claim('data')] } }), podless(pod));
+  assert.ok(podless({ ...pod, status: { phase: 'Failed' } }).includes('data'));
 });
 
 function factsOf(pod: Pod, targets: ViewSources['targets'] = []) {

@@ -8,7 +8,7 @@ import {
   type Pod,
   type PodVolume,
 } from '../api/objects.ts';
-import { isOfDriver } from '../claims/persistent-volume.ts';
+import { handleOf, isOfDriver } from '../claims/persistent-volume.ts';
 import type { PodTarget } from '../csi/pod-targets.ts';
 import { FAILOVER_ANNOTATION, GENERATION_LABEL, READY_LABEL } from '../names.ts';
 import { type OtherVolumeUse, useOf, useOfPersistent } from './other-volumes.ts';
@@ -76,6 +76,18 @@ export function viewOf(sources: ViewSources): KubernetesView {
   };
 }
 
+/** Returns quorlite's volumes for which no pod runs, waits for a machine, or has yet to end. */
+export function podlessVolumesOf(sources: Pick<ViewSources, 'pods' | 'volumes'>): string[] {
+  const wanted = new Set(
+    sources.pods
+      .filter((pod) => !hasFinished(pod))
+      .flatMap((pod) => pod.spec.volumes?.map((volume) => claimOf(pod, volume)) ?? []),
+  );
+  return sources.volumes
+    .filter((one) => isOfDriver(one) && !boundClaimOf(one).some(([claim]) => wanted.has(claim)))
+    .map(handleOf);
+}
+
 /** Whether `viewOf` may need a pod. */
 export function isRelevant(pod: Pod): boolean {
   const hasClaim = pod.spec.volumes?.some((volume) => claimOf(pod, volume) !== null) === true;
@@ -133,11 +145,15 @@ function factsOf(
     optsOut: wish !== 'true' && wish !== 'force',
     writesOtherVolume: shared !== undefined || exclusive !== undefined,
     exclusiveVolume: wish === 'force' ? null : (exclusive?.[0]?.name ?? null),
-    isFinished: pod.status?.phase === 'Succeeded' || pod.status?.phase === 'Failed',
+    isFinished: hasFinished(pod),
     graceSeconds: deletionGracePeriodSeconds ?? null,
     mount: WORST_FIRST.find((state) => targets.some((one) => one.state === state)) ?? 'none',
   };
   return [facts];
+}
+
+function hasFinished({ status }: Pod): boolean {
+  return status?.phase === 'Succeeded' || status?.phase === 'Failed';
 }
 
 function claimOf({ metadata }: Pod, volume: PodVolume): string | null {

@@ -16,7 +16,9 @@ import { sleep } from '../../../base/system/waiting.ts';
 import type { Catalog } from '../../../cluster/catalog/records.ts';
 import type { Parts } from '../../../cluster/control/parts.ts';
 import type { RollCall } from '../../../cluster/control/roll-call.ts';
+import type { Attachments } from '../../service/tenures/attachments.ts';
 import { isKubernetesError } from '../api/port.ts';
+import { AbandonedVolumes } from './abandoned.ts';
 import type { KubernetesView } from './facts.ts';
 import { FitnessChecks, type FitnessParts } from './fitness.ts';
 import { Patience } from './patience.ts';
@@ -47,7 +49,7 @@ export interface Failover {
 interface FailoverMember {
   readonly parts: Parts;
   readonly rollCall: RollCall;
-  readonly volumes: Pick<FitnessParts, 'attachments'>;
+  readonly volumes: { readonly attachments: Pick<Attachments, 'attach' | 'checkFit'> };
 }
 
 type RoundFacts = KubernetesView & Pick<FailoverFacts, 'self' | 'present'>;
@@ -96,6 +98,7 @@ class FailoverRounds {
   readonly #watches: FailoverWatches;
   readonly #checks: FitnessChecks;
   readonly #requests: FailoverRequests;
+  readonly #abandoned: AbandonedVolumes;
   readonly #obstacles: Patience;
   readonly #failures: Patience;
   /** Aborted by the first event after a round has begun. */
@@ -118,6 +121,7 @@ class FailoverRounds {
     this.#watches = new FailoverWatches(options, onChange);
     this.#checks = new FitnessChecks({ attachments, databases, scope, onChange });
     this.#requests = new FailoverRequests(api, scope.logger, scope.clock);
+    this.#abandoned = new AbandonedVolumes(attachments, scope);
     this.#obstacles = new Patience(scope.clock, patienceMs);
     this.#failures = new Patience(scope.clock, patienceMs);
     scope.onStop(onChange);
@@ -135,6 +139,7 @@ class FailoverRounds {
       if (scope.isStopped) return;
       const failure = problem === null ? await this.#apply(view, present) : failingApi(problem);
       this.#report(failure);
+      this.#abandoned.follow(agent.catalog, this.isChosen ? this.#watches.podlessVolumes : []);
       await scope.sleep(failure === null ? ROUND_MS.least : ROUND_MS.most);
       const pauseMs = present === null ? ROUND_MS.leaderless : ROUND_MS.most;
       const hasLostHolder = (catalog: Catalog): boolean => !holders.isSubsetOf(holdersIn(catalog));

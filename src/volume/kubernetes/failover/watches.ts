@@ -2,7 +2,13 @@ import type { Scope } from '../../../base/system/scope.ts';
 import type { KubeNode, PersistentVolume, Pod } from '../api/objects.ts';
 import type { KubernetesApi, ObjectCache } from '../api/port.ts';
 import type { PodTargets } from '../csi/pod-targets.ts';
-import { isRelevant, isRelevantVolume, type KubernetesView, viewOf } from './facts.ts';
+import {
+  isRelevant,
+  isRelevantVolume,
+  type KubernetesView,
+  podlessVolumesOf,
+  viewOf,
+} from './facts.ts';
 
 /** Where a node learns of machines and pods. */
 export interface WatchSources {
@@ -28,6 +34,7 @@ export class FailoverWatches {
   readonly #pods: ObjectCache<Pod>;
   readonly #volumes: ObjectCache<PersistentVolume>;
   #view: KubernetesView | null = null;
+  #podlessVolumes: readonly string[] | null = null;
   #livingUids: ReadonlySet<string> = new Set();
   #goneUids: readonly string[] = [];
   /** When each deleted pod with a target loses its volumes. */
@@ -37,6 +44,7 @@ export class FailoverWatches {
     const { api, targets, scope } = sources;
     const onChange = (): void => {
       this.#view = null;
+      this.#podlessVolumes = null;
       listener();
     };
     this.#sources = sources;
@@ -62,6 +70,14 @@ export class FailoverWatches {
       podUid: this.#sources.podUid,
     });
     return this.#view;
+  }
+
+  get podlessVolumes(): readonly string[] {
+    this.#podlessVolumes ??= podlessVolumesOf({
+      pods: this.#pods.list(),
+      volumes: this.#volumes.list(),
+    });
+    return this.#podlessVolumes;
   }
 
   /** Ends the mounts of deleted pods, which would keep a volume from their replacements. */

@@ -31,7 +31,10 @@ export const VOLUME_PROBLEMS = {
     check: 'volume',
     title: 'The holder of a volume was lost, and no node has taken over',
     remedy: 'Start its application on any node',
-    ends: { by: 'cause', when: 'a node holds the volume' },
+    ends: {
+      by: 'cause',
+      when: 'a node holds the volume, or its claim has had no pod for a minute',
+    },
     page: 'runbook/QuorliteVolumeHolderLost.md',
     patienceMs: 15_000,
     isOfCluster: true,
