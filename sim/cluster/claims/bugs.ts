@@ -28,6 +28,10 @@ export const CLAIMS_BUGS: Readonly<Record<string, Bug>> = {
     story: 'claims/undo',
     edits: [[PROVISIONING, '!seen.keepsHistory', 'true']],
   },
+  'claims: an old PersistentVolume drops a retained volume': {
+    story: 'claims/pruned',
+    edits: [[STEPS, '!isHarmless && isOutdated(volume, persistent, claim)', 'false']],
+  },
   'claims: clones hold up other claims': {
     story: 'claims/clones',
     edits: [[CONTROLLER, 'queueOf(one.step) === queueOf(step)', 'true']],

@@ -47,6 +47,35 @@ export async function deleteAndUndo(scene: ClaimsScene): Promise<void> {
   await scene.untilProblems();
 }
 
+/** A claim is pruned and applied again. Later, etcd goes back to before a volume was retained. */
+export async function pruneClaims(scene: ClaimsScene): Promise<void> {
+  const pruned = await scene.runPod(scene.apply(new ModelClaim('data')));
+  scene.delete(pruned);
+  const claim = await scene.runPod(scene.apply(new ModelClaim('data')));
+  await scene.untilEvent('VolumeDropped', `quorlite volume undrop ${pruned.volume}`);
+  await scene.untilProblems();
+  await scene.audit();
+  const backup = scene.backUp();
+  const setPolicy = (policy: ModelClaim['policy']): void => {
+    for (const { metadata } of scene.server.list('PersistentVolume'))
+      scene.server.patch('PersistentVolume', metadata, {
+        spec: { persistentVolumeReclaimPolicy: policy },
+      });
+  };
+  setPolicy('Retain');
+  await scene.pause(SETTLED_MS);
+  scene.replaceKubernetes(backup);
+  await scene.pause(scene.draw.pick([0, SETTLED_MS]));
+  claim.policy = 'Retain';
+  scene.delete(claim);
+  await scene.pause(SETTLED_MS);
+  await scene.audit();
+  await scene.untilEvent('VolumeRetained', 'restore of etcd');
+  setPolicy('Delete');
+  scene.retained.clear();
+  await scene.audit();
+}
+
 /** Clones get an earlier moment, hold up no other claim, and end with their claims. */
 export async function cloneSlowly(scene: ClaimsScene): Promise<void> {
   const source = await scene.runPod(scene.apply(new ModelClaim('data')));

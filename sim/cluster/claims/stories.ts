@@ -5,13 +5,20 @@ import { Faults } from '../faults.ts';
 import { type PlanChanges, type Story, variant } from '../story.ts';
 import { setUp } from '../work.ts';
 import { ClaimsScene } from './scene.ts';
-import { cloneSlowly, deleteAndUndo, loseKubernetes, upgradeUnderClaim } from './scripts.ts';
+import {
+  cloneSlowly,
+  deleteAndUndo,
+  loseKubernetes,
+  pruneClaims,
+  upgradeUnderClaim,
+} from './scripts.ts';
 import { useClaims } from './users.ts';
 
-/** One story with random faults, and four scripts. */
+/** One story with random faults, and five scripts. */
 export const CLAIMS_STORIES: readonly Story[] = [
   { ...storyOf('claims', useClaims, (draw) => ({ roles: draw.pick(CLUSTERS) })), weight: 15 },
   storyOf('claims/undo', deleteAndUndo, { roles: ['voter', 'voter'] }),
+  storyOf('claims/pruned', pruneClaims, { roles: ['voter'] }),
   storyOf('claims/clones', cloneSlowly, { roles: ['voter'] }),
   storyOf('claims/return', loseKubernetes, { roles: ['voter'], hasArchive: true }),
   {

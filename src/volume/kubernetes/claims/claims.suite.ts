@@ -2,7 +2,7 @@
 
 import { mergePatch } from '../../../base/pure/merge-patch.ts';
 import { NO_VOLUME_SETTINGS } from '../../../sqlite/request/volume-settings.ts';
-import type { SeenVolume } from '../../service/manage/listing.ts';
+import type { DroppedVolume, SeenVolume } from '../../service/manage/listing.ts';
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../api/objects.ts';
 import { type ClaimFacts, claimFactsIn, type StorageState } from './facts.ts';
 import { persistentVolumeOf } from './persistent-volume.ts';
@@ -38,6 +38,15 @@ export function volume(...patches: object[]): SeenVolume {
     { ...entry, ...settings, id: 7, stored: '', keepsHistory: true },
     patches,
   ) as SeenVolume;
+}
+
+/** Returns the volume after its drop. */
+export function dropped(...patches: object[]): DroppedVolume {
+  const times = { droppedAt: '2026-01-03T00:00:00Z', keptUntil: '2026-01-04T00:00:00Z' };
+  return patched(
+    { volume: 'shop.data.one', id: 7, claim: STORED, ...times },
+    patches,
+  ) as DroppedVolume;
 }
 
 /** Returns the bound PersistentVolume. */
@@ -97,6 +106,7 @@ export function factsOf(objects: readonly object[], isComplete = true): ClaimFac
     claims: having('resources'),
     persistentVolumes: having('csi'),
     volumes: having('holder'),
+    dropped: having('keptUntil'),
     classes: [...having('provisioner'), storageClass()],
     isComplete,
   } as StorageState);

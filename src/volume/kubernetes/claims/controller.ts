@@ -25,6 +25,7 @@ import { type ClaimStepPorts, takeStep } from './take-step.ts';
 import {
   type ClaimWarning,
   problemsOfWarnings,
+  remindersOfClaim,
   warningOfFailure,
   warningsOfClaim,
 } from './warnings.ts';
@@ -116,7 +117,7 @@ class ClaimsController {
     const due = new Set<string>();
     for (const facts of watches.cached()) {
       const warnings = warningsOfClaim(facts);
-      for (const warning of warnings) this.#warn(warning);
+      for (const warning of [...warnings, ...remindersOfClaim(facts)]) this.#warn(warning);
       // A restore ends by itself.
       if (!facts.isRestoring) problems.push(...problemsOfWarnings(warnings));
       for (const [volume, step] of nextSteps(facts)) {

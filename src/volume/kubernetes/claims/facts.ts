@@ -1,6 +1,6 @@
 /** Sorts Kubernetes' objects and the cluster's volumes by the claim that they belong to. */
 
-import type { SeenVolume, VolumeInventory } from '../../service/manage/listing.ts';
+import type { DroppedVolume, SeenVolume, VolumeInventory } from '../../service/manage/listing.ts';
 import {
   keyText,
   type ObjectKey,
@@ -17,6 +17,8 @@ export interface StorageState extends VolumeInventory {
   /** Only those of this driver. */
   readonly persistentVolumes: readonly PersistentVolume[];
   readonly classes: readonly StorageClass[];
+  /** The latest drop comes first. */
+  readonly dropped: readonly DroppedVolume[];
 }
 
 /** A volume and its PersistentVolume. One of them can be missing. */
@@ -26,6 +28,8 @@ export interface VolumePair {
   readonly persistent: PersistentVolume | null;
   /** Further PersistentVolumes that name the volume. */
   readonly duplicates: readonly PersistentVolume[];
+  /** The latest drop of a missing volume, while that may be undone. */
+  readonly dropped: DroppedVolume | null;
 }
 
 /** What belongs to one name of a claim. Earlier claims with that name may have left volumes. */
@@ -37,6 +41,8 @@ export interface ClaimFacts {
   readonly pairs: readonly VolumePair[];
   /** The PersistentVolume of the claim to clone, if that is bound. */
   readonly source: PersistentVolume | null;
+  /** The dropped volumes that had the claim's name or its `volumeName`, the latest first. */
+  readonly dropped: readonly DroppedVolume[];
   readonly isRestoring: boolean;
 }
 
@@ -47,9 +53,14 @@ const PROVISIONER = 'volume.kubernetes.io/storage-provisioner';
 export function claimFactsIn(state: StorageState): ClaimFacts[] {
   const claims = new Map(state.claims.map((claim) => [keyText(claim.metadata), claim]));
   const groups = new Map<string | null, { key: ObjectKey | null; pairs: VolumePair[] }>();
-  for (const { metadata } of state.claims.filter(asksDriver))
+  const undoable = undoableIn(state);
+  const byClaim = Map.groupBy(undoable.values(), ({ claim }) => claim && keyText(claim));
+  const byPersistent = Map.groupBy(undoable.values(), ({ claim }) => claim?.persistentVolume);
+  const namedBy = ({ spec }: PersistentVolumeClaim): DroppedVolume[] =>
+    spec.volumeName ? (byPersistent.get(spec.volumeName) ?? []) : [];
+  for (const { metadata } of state.claims.filter((one) => asksDriver(one) || namedBy(one)[0]))
     groups.set(keyText(metadata), { key: metadata, pairs: [] });
-  for (const pair of pairsIn(state)) {
+  for (const pair of pairsIn(state, undoable)) {
     const { persistent, volume } = pair;
     const key = persistent?.spec.claimRef ? claimKeyOf(persistent) : (volume?.claim ?? null);
     const text = key && keyText(key);
@@ -65,7 +76,9 @@ export function claimFactsIn(state: StorageState): ClaimFacts[] {
     const className = claim?.spec.storageClassName;
     const storageClass = state.classes.find(({ metadata }) => metadata.name === className) ?? null;
     const isRestoring = !state.isComplete;
-    return { key, claim, pairs, storageClass, source: source ?? null, isRestoring };
+    const matches = claim && [...namedBy(claim), ...(byClaim.get(keyText(claim.metadata)) ?? [])];
+    const dropped = [...new Set(matches)];
+    return { key, claim, pairs, storageClass, source: source ?? null, dropped, isRestoring };
   });
 }
 
@@ -93,7 +106,15 @@ export function sourceKeyOf({ metadata, spec }: PersistentVolumeClaim): ObjectKe
   return source === undefined ? null : { namespace: metadata.namespace, name: source.name };
 }
 
-function pairsIn(state: StorageState): VolumePair[] {
+/** Returns the latest drop of each name that no volume has now. */
+function undoableIn({ dropped, volumes }: StorageState): Map<string, DroppedVolume> {
+  const latest = new Map<string, DroppedVolume>();
+  for (const one of dropped) if (!latest.has(one.volume)) latest.set(one.volume, one);
+  for (const { volume } of volumes) latest.delete(volume);
+  return latest;
+}
+
+function pairsIn(state: StorageState, undoable: ReadonlyMap<string, DroppedVolume>): VolumePair[] {
   const volumes = new Map(state.volumes.map((volume) => [volume.volume, volume]));
   const byHandle = Map.groupBy(state.persistentVolumes, handleOf);
   const claimed = state.volumes.filter(({ claim }) => claim).map(({ volume }) => volume);
@@ -102,6 +123,7 @@ function pairsIn(state: StorageState): VolumePair[] {
     const all = byHandle.get(name) ?? [];
     const stored = all.find(({ metadata }) => metadata.name === volume?.claim?.persistentVolume);
     const persistent = stored ?? all[0] ?? null;
-    return { name, volume, persistent, duplicates: all.filter((one) => one !== persistent) };
+    const duplicates = all.filter((one) => one !== persistent);
+    return { name, volume, persistent, duplicates, dropped: undoable.get(name) ?? null };
   });
 }

@@ -18,7 +18,12 @@ import { volumeNameOf } from './stored-claim.ts';
 
 const UNUSED = { claim: { state: 'unused' } };
 const RELEASED = { status: { phase: 'Released' } };
-const RETAIN = { spec: { persistentVolumeReclaimPolicy: 'Retain' } };
+const MARKED = annotated('retained', 'true');
+const UNMARKED_RETAIN = { spec: { persistentVolumeReclaimPolicy: 'Retain' } };
+const RETAIN = { ...MARKED, ...UNMARKED_RETAIN };
+const RETAINED = { claim: { reclaimPolicy: 'Retain' } };
+const PASSED_ON = { claim: { name: 'new', uid: 'two', createdAt: '2026-01-03T00:00:00Z' } };
+const RETAIN_AGAIN = /^retain persistent/;
 const DELETED = { metadata: { deletionTimestamp: '2026-01-03T00:00:00Z' } };
 const AGAIN = { metadata: { uid: 'two' } };
 const GROWN = { maxBytes: 2 ** 31, claim: { capacityBytes: 2 ** 31 } };
@@ -127,6 +132,34 @@ const CASES: Record<string, [readonly object[], ...RegExp[]]> = {
     [persistent({ status: { phase: 'Pending' } }), volume({ id: 8 })],
   ],
   'retains a volume': [[persistent(RELEASED, RETAIN), volume()], /^change volume .*"released"/],
+  'marks a PersistentVolume before it stores Retain': [
+    [bound(), persistent(UNMARKED_RETAIN), volume()],
+    /^patch persistent .*retained":"true"/,
+  ],
+  'keeps Retain when etcd goes back': [[bound(), persistent(), volume(RETAINED)], RETAIN_AGAIN],
+  'also if the claim is gone at once': [[persistent(RELEASED), volume(RETAINED)], RETAIN_AGAIN],
+  'also with its PersistentVolume': [
+    [persistent(RELEASED, DELETED), volume(RETAINED)],
+    RETAIN_AGAIN,
+  ],
+  'retains the volume of a later claim': [[bound(), persistent(), volume(PASSED_ON)], RETAIN_AGAIN],
+  'also if the old claim is gone at once': [
+    [persistent(RELEASED), volume(PASSED_ON)],
+    RETAIN_AGAIN,
+  ],
+  'lets a volume pass to a later claim': [
+    [bound(), persistent(), volume(PASSED_ON, { claim: OLDER.claim })],
+    /^change volume .*"name":"data"/,
+  ],
+  'accepts a change from Retain to Delete': [
+    [persistent(RELEASED, MARKED), volume(RETAINED)],
+    /^change volume .*"Delete"/,
+  ],
+  'then drops a released volume': [[persistent(RELEASED, MARKED), volume()], /^drop volume/],
+  'or removes the mark of a bound one': [
+    [bound(), persistent(MARKED), volume()],
+    /^patch persistent .*retained":null/,
+  ],
   'forgets the claim of a deleted PersistentVolume': [
     [persistent(RESERVED, DELETED), volume()],
     /"claim":null/,

@@ -5,7 +5,7 @@
  *   That undoes a deletion, and brings the volumes into a new Kubernetes.
  * - A claim gets no new volume while an earlier one is coming back.
  * - A volume that may have data is dropped only for a released PersistentVolume with the policy
- *   Delete and the volume's id, and never because an object is missing.
+ *   Delete and the volume's id, and never because an object is missing or outdated.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -30,8 +30,10 @@ import {
   NODE_AFFINITY,
   persistentVolumeOf,
   PROVISIONED_BY,
+  RETAINED,
   VOLUME_ID,
 } from './persistent-volume.ts';
+import { dueMarkOf, isOutdated } from './retention.ts';
 import { firstStoredClaim, outdatedSettingsOf, volumeNameOf } from './stored-claim.ts';
 import {
   problemsOfClaim,
@@ -59,6 +61,7 @@ export type ClaimStep =
       readonly persistent: PersistentVolume;
       readonly patch: Patch<'PersistentVolume'>;
     }
+  | { readonly kind: 'retain persistent'; readonly persistent: PersistentVolume }
   | { readonly kind: 'delete persistent'; readonly persistent: PersistentVolume }
   | {
       readonly kind: 'report growth';
@@ -158,10 +161,15 @@ function stepOfPair(facts: ClaimFacts, pair: VolumePair): ClaimStep | null {
   const { claim } = facts;
   if (volume.kind !== 'attached' || volume.state === 'unfinished')
     return isEnding(persistent) ? withoutFinalizer(persistent) : null;
+  // A release without the volume's id drops nothing, and gives way to the stored claim.
+  const isHarmless = asksDeletion(persistent) && !hasIdOf(persistent, volume);
+  if (!isHarmless && isOutdated(volume, persistent, claim))
+    return { kind: 'retain persistent', persistent };
   if (asksDeletion(persistent))
     return pair.duplicates.length === 0 ? reclaim(volume, persistent, claim) : null;
   if (isEnding(persistent)) return retain(volume, persistent);
   return (
+    markRetention(volume, persistent) ??
     updateVolume(volume, persistent, facts) ??
     completePersistent(volume, persistent) ??
     (claim && fitClaim(persistent, claim))
@@ -220,6 +228,12 @@ function retain(volume: SeenVolume, persistent: PersistentVolume): ClaimStep | n
   const letGo = withoutFinalizer(persistent);
   if (letGo === null || !volume.claim || volume.claim.state === 'unused') return letGo;
   return { kind: 'change volume', volume, settings: { claim: null } };
+}
+
+function markRetention(volume: SeenVolume, persistent: PersistentVolume): ClaimStep | null {
+  const mark = dueMarkOf(volume, persistent);
+  if (mark === undefined) return null;
+  return patchOf(persistent, { metadata: { annotations: { [RETAINED]: mark } } });
 }
 
 function updateVolume(

@@ -17,6 +17,12 @@ export const FINALIZER: string = `${DRIVER}/volume`;
  */
 export const VOLUME_ID: string = `${DRIVER}/volume-id`;
 
+/**
+ * The annotation of a PersistentVolume whose volume may have stored the policy Retain. It tells a
+ * change to Delete from an older PersistentVolume, which a restore of etcd has brought back.
+ */
+export const RETAINED: string = `${DRIVER}/retained`;
+
 /** Tells Kubernetes who deletes a released volume. */
 export const PROVISIONED_BY = 'pv.kubernetes.io/provisioned-by';
 
@@ -38,7 +44,11 @@ export function persistentVolumeOf(
   return {
     metadata: {
       name: claim.persistentVolume,
-      annotations: { [PROVISIONED_BY]: DRIVER, [VOLUME_ID]: String(id) },
+      annotations: {
+        [PROVISIONED_BY]: DRIVER,
+        [VOLUME_ID]: String(id),
+        ...(claim.reclaimPolicy === 'Retain' && { [RETAINED]: 'true' }),
+      },
       finalizers: [FINALIZER],
     },
     spec: {

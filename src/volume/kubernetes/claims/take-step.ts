@@ -3,10 +3,11 @@
 import { hasCode, messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import type { SeenVolume } from '../../service/manage/listing.ts';
 import type { VolumeManagement } from '../../service/manage/management.ts';
-import type { ObjectMeta } from '../api/objects.ts';
+import type { ObjectMeta, PersistentVolume } from '../api/objects.ts';
 import type { EventNote, KubernetesApi } from '../api/port.ts';
 import type { Provisioning } from '../provisioning.ts';
 import type { ClaimStep } from './next-steps.ts';
+import { RETAINED } from './persistent-volume.ts';
 
 /** What a step changes. */
 export interface ClaimStepPorts {
@@ -38,6 +39,8 @@ export async function takeStep(
       await api.patch('PersistentVolume', persistent.metadata, { ...patch, metadata });
       return;
     }
+    case 'retain persistent':
+      return await retain(ports, step.persistent);
     case 'delete persistent': {
       const { persistent } = step;
       return await api.delete('PersistentVolume', persistent.metadata, preconditionsOf(persistent));
@@ -90,6 +93,21 @@ async function drop({ provisioning }: ClaimStepPorts, seen: SeenVolume): Promise
       { cause },
     );
   }
+}
+
+async function retain({ api }: ClaimStepPorts, persistent: PersistentVolume): Promise<void> {
+  await api.patch('PersistentVolume', persistent.metadata, {
+    metadata: { ...preconditionsOf(persistent), annotations: { [RETAINED]: 'true' } },
+    spec: { persistentVolumeReclaimPolicy: 'Retain' },
+  });
+  api.event('PersistentVolume', persistent.metadata, {
+    type: 'Warning',
+    reason: 'VolumeRetained',
+    message:
+      'This PersistentVolume is older than what quorlite knows of its volume, as after a restore ' +
+      'of etcd. The volume has since been retained, or bound to another claim, so quorlite has ' +
+      'set the policy to Retain. If the volume is to end with its claim, set Delete again',
+  });
 }
 
 function preconditionsOf({ metadata }: { readonly metadata: ObjectMeta }) {

@@ -5,6 +5,7 @@ import {
   annotated,
   bound,
   clone,
+  dropped,
   factsOf,
   pending,
   persistent,
@@ -14,9 +15,14 @@ import {
   volume,
 } from './claims.suite.ts';
 import { nextSteps } from './next-steps.ts';
-import { warningsOfClaim } from './warnings.ts';
+import { remindersOfClaim, warningsOfClaim } from './warnings.ts';
 
 const SOURCE = [bound(), persistent(), volume()];
+const PREBOUND = { metadata: { uid: 'two', annotations: null }, spec: { volumeName: 'pvc-one' } };
+const REBIND = '{"spec":{"claimRef":{"namespace":"shop","name":"new","uid":null}}}';
+const UNDO =
+  'Its data is kept until 2026-01-04T00:00:00Z, unless the disks run short. To bring it back, ' +
+  'run: quorlite volume undrop shop.data.one';
 const ELSEWHERE = { metadata: { namespace: 'other' } };
 
 /** The objects, by a part of their warning. */
@@ -54,7 +60,16 @@ const CASES: Record<string, readonly object[]> = {
     clone(ELSEWHERE),
   ],
   'with at least 1Gi': [...SOURCE, clone(sized('1G'))],
-  'quorlite volume undrop': [bound(), persistent()],
+  'from the archive': [bound(), persistent()],
+  [UNDO]: [bound(), persistent(), dropped()],
+  [`pvc-one had the volume shop.data.one. It was dropped at 2026-01-03T00:00:00Z. ${UNDO}`]: [
+    pending(PREBOUND),
+    dropped(),
+  ],
+  [`${UNDO}. Then run: kubectl patch pv pvc-one -p '${REBIND}'`]: [
+    pending(PREBOUND, { metadata: { name: 'new' } }),
+    dropped(),
+  ],
   'Check the volumeHandle': [persistent(RESERVED, { metadata: { annotations: null } })],
   '--mode attach': [persistent(), volume({ kind: 'application', claim: null })],
   'volumeAttributes have no effect': [
@@ -85,4 +100,22 @@ for (const [text, objects] of Object.entries(CASES))
 
 test('warningsOfClaim() is silent about sound claims', () => {
   assert.deepEqual(factsOf([...SOURCE, clone()]).flatMap(warningsOfClaim), []);
+});
+
+test('remindersOfClaim() names the latest dropped volumes of a claim with the same name', () => {
+  const volumesIn = (...objects: object[]) =>
+    factsOf(objects)
+      .flatMap(remindersOfClaim)
+      .map(({ message }) => /kept until 2026-01-04T.*volume undrop (\S+)$/.exec(message)?.[1]);
+  const earlier = (name: string, claim: object = {}) =>
+    dropped({ volume: name, claim: { persistentVolume: name, ...claim } });
+  assert.deepEqual(volumesIn(pending(), earlier('a')), ['a']);
+  assert.deepEqual(
+    volumesIn(...SOURCE, ...['a', 'a', 'b', 'c', 'd'].map((name) => earlier(name))),
+    ['a', 'b', 'c'],
+  );
+  assert.deepEqual(volumesIn(...SOURCE, earlier('shop.data.one')), []);
+  assert.deepEqual(volumesIn(...SOURCE, earlier('a', { namespace: 'other' })), []);
+  assert.deepEqual(volumesIn(...SOURCE, earlier('a', { isEphemeral: true })), []);
+  assert.deepEqual(factsOf([...SOURCE, earlier('a')]).flatMap(warningsOfClaim), []);
 });

@@ -1,7 +1,8 @@
 /** Says which states of a claim only a person can resolve. */
 
 import type { ProblemReport } from '../../../base/pure/problems/problem.ts';
-import type { PersistentVolumeClaim } from '../api/objects.ts';
+import type { DroppedVolume } from '../../service/manage/listing.ts';
+import { keyText, type PersistentVolumeClaim } from '../api/objects.ts';
 import type { EventSubject } from '../api/port.ts';
 import { areBound, type ClaimFacts, isWaiting, type VolumePair } from './facts.ts';
 import { type DueStep, isReserved, needsNewVolume, obstaclesOf } from './next-steps.ts';
@@ -18,6 +19,9 @@ export interface ClaimWarning {
 
 type WarningText = Pick<ClaimWarning, 'reason' | 'message'>;
 
+/** A claim that is made again and again is told only of its latest volumes. */
+const DROPPED_MAX = 3;
+
 /** Returns the warnings for one claim's name. */
 export function warningsOfClaim(facts: ClaimFacts): ClaimWarning[] {
   const { claim } = facts;
@@ -33,6 +37,21 @@ export function warningsOfClaim(facts: ClaimFacts): ClaimWarning[] {
         warnings.push({ kind: 'PersistentVolume', about: metadata, ...text });
   }
   return warnings;
+}
+
+/**
+ * Tells a claim of the dropped volumes that its user may have wanted. These are no problems,
+ * because a claim is often made again in order to get an empty volume.
+ */
+export function remindersOfClaim({ claim, dropped, isRestoring }: ClaimFacts): ClaimWarning[] {
+  if (claim === null || claim.metadata.deletionTimestamp !== undefined || isRestoring) return [];
+  const earlier = dropped.filter((one) => !one.claim?.isEphemeral && !isNamedBy(claim, one));
+  return earlier.slice(0, DROPPED_MAX).map((one) => ({
+    kind: 'PersistentVolumeClaim',
+    about: claim.metadata,
+    reason: 'VolumeDropped',
+    message: `An earlier claim with this name had the volume ${one.volume}. ${undoTextOf(one)}`,
+  }));
 }
 
 /** Returns one problem for each object. What a claim says, its PersistentVolume does not repeat. */
@@ -75,6 +94,7 @@ function* textsOfClaim(facts: ClaimFacts, claim: PersistentVolumeClaim): Generat
   const bound = facts.pairs.find(({ persistent }) => persistent && areBound(persistent, claim));
   const reserved = facts.pairs.find(isReserved);
   if (bound !== undefined) yield* textsOfPair(bound);
+  else yield* textsOfNamedDrop(facts, claim);
   if (bound !== undefined || (reserved !== undefined && isWaiting(claim)))
     for (const message of problemsOfClaim(claim)) yield { reason: 'Unsupported', message };
   const { volumeName } = claim.spec;
@@ -97,18 +117,46 @@ function* textsOfClaim(facts: ClaimFacts, claim: PersistentVolumeClaim): Generat
     };
 }
 
-function* textsOfPair({
-  name,
-  volume,
-  persistent,
-  duplicates,
-}: VolumePair): Generator<WarningText> {
+/** A claim that names the PersistentVolume of a dropped volume waits for ever. */
+function* textsOfNamedDrop(
+  { dropped }: ClaimFacts,
+  claim: PersistentVolumeClaim,
+): Generator<WarningText> {
+  const named = dropped.find((one) => isNamedBy(claim, one));
+  if (named?.claim === undefined || named.claim === null) return;
+  const { namespace, name } = claim.metadata;
+  const { persistentVolume, state } = named.claim;
+  const patch = JSON.stringify({ spec: { claimRef: { namespace, name, uid: null } } });
+  const isReserved = keyText(named.claim) === keyText(claim.metadata) && state === 'used';
+  const binding = isReserved
+    ? ''
+    : `. Then run: kubectl patch pv ${persistentVolume} -p '${patch}'`;
+  yield {
+    reason: 'VolumeDropped',
+    message: `${persistentVolume} had the volume ${named.volume}. ${undoTextOf(named)}${binding}`,
+  };
+}
+
+function isNamedBy({ spec }: PersistentVolumeClaim, { claim }: DroppedVolume): boolean {
+  return Boolean(spec.volumeName) && spec.volumeName === claim?.persistentVolume;
+}
+
+function undoTextOf({ volume, droppedAt, keptUntil }: DroppedVolume): string {
+  return (
+    `It was dropped at ${droppedAt}. Its data is kept until ${keptUntil}, unless the disks run ` +
+    `short. To bring it back, run: quorlite volume undrop ${volume}`
+  );
+}
+
+function* textsOfPair(pair: VolumePair): Generator<WarningText> {
+  const { name, volume, persistent, duplicates, dropped } = pair;
   if (persistent === null) return;
   const { metadata, spec } = persistent;
   if (volume === null && !asksDeletion(persistent)) {
-    const remedy = metadata.annotations?.[PROVISIONED_BY]
-      ? 'Bring it back with "quorlite volume undrop", or from the archive'
+    const otherwise = metadata.annotations?.[PROVISIONED_BY]
+      ? 'Bring it back from the archive, or from a backup'
       : 'Check the volumeHandle, or make the volume with "quorlite volume create"';
+    const remedy = dropped === null ? otherwise : undoTextOf(dropped);
     const quoted = JSON.stringify(name.slice(0, 128));
     yield { reason: 'VolumeMissing', message: `quorlite has no volume ${quoted}. ${remedy}` };
   }

@@ -44,6 +44,7 @@ export class StorageWatches {
   cached(): ClaimFacts[] {
     return claimFactsIn({
       ...this.#sources.management.inventory(),
+      dropped: this.#sources.management.listDropped(),
       claims: this.claims.list(),
       persistentVolumes: this.#persistentVolumes.list(),
       classes: this.#classes.list(),
@@ -72,6 +73,7 @@ export class StorageWatches {
     );
     const all = claimFactsIn({
       ...(await management.currentInventory()),
+      dropped: management.listDropped(),
       claims,
       persistentVolumes: persistentVolumes.filter(isOfDriver),
       classes: this.#classes.list(),

@@ -30,6 +30,7 @@ import {
 import { awaitArchive, dropVolume } from './drop.ts';
 import { entriesIn, imageOf, sizeOfImage, type VolumeImage } from './image.ts';
 import {
+  type DroppedVolume,
   inventoryOf,
   listDropped,
   listVolumes,
@@ -106,6 +107,11 @@ export class VolumeManagement {
   /** Reads this node's catalog, which may lag. */
   inventory(): VolumeInventory {
     return inventoryOf(this.#parts.agent.catalog);
+  }
+
+  /** Reads this node's catalog, which may lag. The latest drop comes first. */
+  listDropped(): DroppedVolume[] {
+    return listDropped(this.#parts);
   }
 
   /** Asks a majority. */
