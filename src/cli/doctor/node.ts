@@ -28,6 +28,7 @@ import { discoveryOf } from '../../node/discovery.ts';
 import { defaultKeepFree, nearestExisting } from '../../node/keep-free.ts';
 import { findCgroupMoves } from '../../process/watchdog-cgroup.ts';
 import { readIdentification } from '../../replication/journal/directory.ts';
+import { processorObstacle } from '../../sqlite/wasm/processor.ts';
 import { findCommandMountSetup } from '../../volume/mount/mount-setup.ts';
 import { isMounted } from '../../volume/mount/mounts.ts';
 import { checkedVolumes } from '../../volume/mount/volume-options.ts';
@@ -76,7 +77,13 @@ export async function checkNode(
   for (const [check, run, advice] of steps) {
     findings.push(...(await attempt({ level: 'error', check, advice }, () => run(options))));
   }
-  return [...findings, ...checkAddressSpace(), checkClock(), ...(await checkAddresses(options))];
+  return [
+    ...findings,
+    ...checkProcessor(),
+    ...checkAddressSpace(),
+    checkClock(),
+    ...(await checkAddresses(options)),
+  ];
 }
 
 /** Validates the options and the files they name, using the same code as a starting node. */
@@ -167,6 +174,13 @@ function checkCertificates(ports: readonly CertificateFiles[]): readonly Finding
     const advice = 'Replace the certificate, or correct the clock.';
     return judge('certificate', `${file} ${problem}`, [true, 'error', advice]);
   });
+}
+
+function checkProcessor(): readonly Finding[] {
+  const obstacle = processorObstacle();
+  if (obstacle === null) return [];
+  const message = `No node can start: ${obstacle.problem}`;
+  return [judge('version', message, [true, 'error', `${obstacle.remedy}.`])];
 }
 
 function checkAddressSpace(): readonly Finding[] {

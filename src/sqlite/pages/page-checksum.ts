@@ -8,6 +8,7 @@
  */
 
 import { checksum } from '../../base/disk/crc.ts';
+import { compileModule } from '../wasm/processor.ts';
 import { assembleText } from '../wasm/text-format.ts';
 import { PAGE_BYTES } from './base-file.ts';
 
@@ -43,7 +44,7 @@ function makeKernel(): NonNullable<typeof kernel> {
     tables[at] = ~checksum(vector, 0xffff_ffff);
   }
   const source = { name: 'run', signature: ':i', locals: 'at sum zero:v', body: body() };
-  const module = new WebAssembly.Module(assembleText({}, [source]));
+  const module = compileModule(assembleText({}, [source]));
   const run = new WebAssembly.Instance(module, { env: { memory } }).exports['run'] as () => number;
   return { bytes: Buffer.from(memory.buffer, 0, PAGE_BYTES), run };
 }

@@ -6,6 +6,7 @@ import { RESULT, SqliteError } from '../wasm/errors.ts';
 import { giveResult, readArguments } from '../wasm/function-values.ts';
 import type { Instance } from '../wasm/instance.ts';
 import { answer, type NativeFunction } from '../wasm/own-functions.ts';
+import { compileModule } from '../wasm/processor.ts';
 import { invalid, readElements, readVector, type Vector, writeVector } from './format.ts';
 import { assembleKernel, METRIC, SQLITE_VEC, SUBTYPE } from './kernel.ts';
 
@@ -73,7 +74,7 @@ export function linkKernel(
       });
     },
   };
-  compiled ??= new WebAssembly.Module(assembleKernel());
+  compiled ??= compileModule(assembleKernel());
   return new WebAssembly.Instance(compiled, { env: { ...c, ...own, memory: heap.memory } }).exports;
 }
 

@@ -11,6 +11,7 @@
 import { assert } from '../../base/pure/assert.ts';
 import type { Instance } from './instance.ts';
 import { openDatabase } from './open-database.ts';
+import { compileModule } from './processor.ts';
 import { calledDefinitions, FUNCTION_POINTER } from './program.ts';
 import { assembleText } from './text-format.ts';
 import { FLAG, VALUE } from './value-layout.ts';
@@ -37,7 +38,7 @@ export function filterLike(instance: Instance): void {
   const [plain, withEscape] = definitionsOfLike(instance);
   assert(plain !== undefined && withEscape !== undefined, () => 'SQLite has no function like');
   const original = instance.functionAt(heap.word(plain + FUNCTION_POINTER));
-  compiled ??= new WebAssembly.Module(assembleText(IMPORTS, [LIKE, WORD_LENGTH, LACKS]));
+  compiled ??= compileModule(assembleText(IMPORTS, [LIKE, WORD_LENGTH, LACKS]));
   const env = { ...c, original, memory: heap.memory };
   const pointer = instance.addFunction(new WebAssembly.Instance(compiled, { env }).exports['like']);
   for (const definition of [plain, withEscape])

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 
+import { compileModule } from './processor.ts';
 import './webassembly.ts';
 
 /**
@@ -15,10 +16,12 @@ let compiled: WebAssembly.Module | undefined;
 /**
  * Returns SQLite's official WebAssembly build, which is compiled on the first call. Post the result
  * to worker threads, so that they do not have to compile it again.
+ *
+ * @throws {QuorliteError} `configuration` if the processor is too old
  */
 export function loadModule(): WebAssembly.Module {
   // An application's loader may convert this module to CommonJS, without `import.meta.resolve`.
-  compiled ??= new WebAssembly.Module(
+  compiled ??= compileModule(
     readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
   );
   return compiled;

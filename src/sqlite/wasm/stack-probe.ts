@@ -4,6 +4,7 @@
  */
 
 import { functionType, moduleOf, sized, text } from './assembler.ts';
+import { compileModule } from './processor.ts';
 
 /** The second type has the most results that V8 allows: 16 kB of vectors. */
 const TYPES = ['i:', `:${'v'.repeat(1000)}`];
@@ -51,7 +52,7 @@ function compile(one: { imports: string[]; type: number; code: number[] }): WebA
     exports: [[...text('own'), 0, one.imports.length]],
     bodies: [sized([0, ...one.code, END])],
   });
-  return new WebAssembly.Module(bytes);
+  return compileModule(bytes);
 }
 
 function instantiate(module: WebAssembly.Module, env: Record<string, unknown>): unknown {

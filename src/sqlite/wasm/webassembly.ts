@@ -6,6 +6,9 @@
 declare global {
   // oxlint-disable-next-line typescript/no-namespace -- the standard defines this namespace
   namespace WebAssembly {
+    /** Whether this machine can compile a module. */
+    function validate(bytes: Uint8Array): boolean;
+
     /** Compiled code. It can be posted to other threads, which then do not compile it again. */
     class Module {
       constructor(bytes: Uint8Array);
