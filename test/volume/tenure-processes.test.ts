@@ -6,6 +6,7 @@ import { writeFileSync } from 'node:fs';
 import { MAIN } from '../cluster/program.ts';
 import { Machines } from '../cluster/run/machines.ts';
 import { createVolumes, volumeCommand } from './attached-machines.ts';
+import { FakeKubelet } from './kubelet.ts';
 import { CGROUPS, OwnCgroups } from './own-cgroups.ts';
 import {
   holds,
@@ -147,4 +148,17 @@ cgroupTest('a watchdog that cannot leave the cgroup is a problem until one can',
   await cgroups.killNode();
   await cgroups.empty();
   await sh(home, 'while umount -l data; do :; done');
+});
+
+cgroupTest('the CSI driver reports a move that fails, before it has any mount', async () => {
+  await using machines = await Machines.make(1);
+  await using cgroups = await OwnCgroups.make();
+  const kubelet = new FakeKubelet(`${machines.path(0)}/kubelet`);
+  await sh(cgroups.root, 'mkdir view; echo 2 > cgroup.max.descendants');
+  const node = `${QUORLITE} serve --http ${new URL(machines.url(0)).host}`;
+  await cgroups.start(machines.path(0), `${node} ${kubelet.flags.join(' ')}`);
+  await kubelet.register();
+  await listed(machines, 'csi-setup');
+  const [{ message }] = await listed(machines, 'csi-cgroup');
+  assert.match(message, /quorlite-watchdogs.*may acknowledge lost writes/);
 });

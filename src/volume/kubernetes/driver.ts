@@ -7,9 +7,10 @@ import { driverProblem } from '../../base/pure/problems/views.ts';
 import { abortable } from '../../base/system/abortable.ts';
 import { isOperational } from '../../base/system/failures.ts';
 import { Scope, type ScopePorts } from '../../base/system/scope.ts';
-import { CGROUP_RISK, findCgroupMoves } from '../../process/watchdog-cgroup.ts';
+import { CGROUP_RISK } from '../../process/watchdog-cgroup.ts';
 import type { LocalMounts, VolumeSource } from '../attach/local-mounts.ts';
 import { connectInCluster } from './api/in-cluster.ts';
+import { tryLeavingCgroup } from './cgroup-trial.ts';
 import { startClaims } from './claims/controller.ts';
 import type { ClusterVolumes } from './csi/controller-service.ts';
 import { startCsiServer } from './csi/server.ts';
@@ -72,7 +73,6 @@ function clusterVolumesOf(application: VolumeSource, signal: AbortSignal): Clust
 
 /** A runtime kills the whole cgroup of a container whose first process has ended. */
 async function reportCgroup(problems: ProblemList): Promise<void> {
-  const moves = await findCgroupMoves();
-  if (moves.kind !== 'impossible') return;
-  problems.raise(driverProblem('csi-cgroup', `${moves.reason}. ${CGROUP_RISK}`));
+  const reason = await tryLeavingCgroup().catch(messageOf);
+  if (reason !== null) problems.raise(driverProblem('csi-cgroup', `${reason}. ${CGROUP_RISK}`));
 }
