@@ -118,6 +118,7 @@ test('the deletion of a namespace is undone, although a StatefulSet has a new cl
   await kube.kubectl('create', 'namespace', namespace);
   await kube.apply([set]);
   assert.equal(await inPod('web-0', 'ls'), '');
+  await untilWarning('data-web-0', /kept until .* run: quorlite volume undrop /);
   await quorlite(kube, 'volume', 'undrop', `${namespace}/data-web-0`);
   await untilWarning('data-web-0', /delete this claim and its pods/);
   await kube.kubectl('delete', 'pvc/data-web-0', 'pod/web-0');

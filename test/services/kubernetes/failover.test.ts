@@ -3,12 +3,19 @@
 /** Which pods move, and how often. trial.test.ts checks the data of applications under load. */
 
 import assert from 'node:assert/strict';
+import { loadavg } from 'node:os';
 import { test } from 'node:test';
 
 import { FAILOVER_ANNOTATION } from '../../../src/volume/kubernetes/names.ts';
 import { DAEMON_SET, driverReady, ensureDriver, quorlite } from './harness/driver.ts';
 import { eventually, Kubernetes, MACHINES, type TestPod } from './harness/kubernetes.ts';
-import { claimOf, deploymentOf, statefulSetOf, volumesOf } from './harness/objects.ts';
+import {
+  addLocalVolume,
+  claimOf,
+  deploymentOf,
+  statefulSetOf,
+  volumesOf,
+} from './harness/objects.ts';
 
 const SCRIPT =
   'trap "echo stop >> /data/log; exit" TERM; ' +
@@ -81,11 +88,81 @@ for (const [fault, repair] of [
     }
   });
 
+test('beside another volume, a pod moves by force only if that is safe', async () => {
+  await using kube = await Kubernetes.open();
+  await ensureDriver(kube);
+  const local = { persistentVolumeClaim: { claimName: 'local' } };
+  const beside = (name: string, more: object) => [
+    claimOf(name),
+    deploymentOf(name, { ...podOn('m2', true), volumes: [...volumesOf(name), more] }),
+  ];
+  await addLocalVolume(kube, { claim: 'local', machine: 'm2' });
+  await kube.apply([
+    claimOf('local', ''),
+    ...beside('writes', { name: 'more', ...local }),
+    ...beside('reads', {
+      name: 'more',
+      persistentVolumeClaim: { claimName: 'local', readOnly: true },
+    }),
+  ]);
+  const writes = await running(kube, 'writes');
+  const reads = await running(kube, 'reads');
+  const find = async ({ metadata }: TestPod) =>
+    (await kube.pods()).find((pod) => pod.metadata.uid === metadata.uid);
+
+  await kube.control('crash', 'm2');
+  try {
+    await eventually('the deletion by force', async () => (await find(reads)) === undefined);
+    const warning = await eventually('the warning', () => eventsOf(kube, 'FailoverWithoutForce'));
+    assert.match(warning, /its volume more belongs to another driver/);
+    assert.ok((await find(writes))?.metadata.deletionTimestamp);
+  } finally {
+    await kube.control('boot', 'm2');
+    await driverReady(kube);
+  }
+});
+
+test('twenty pods on one machine stop, start and drain with no false verdict', async (t) => {
+  await using kube = await Kubernetes.open();
+  await ensureDriver(kube);
+  const apps = Array.from({ length: 20 }, (_, index) => `app${index}`);
+  const sets = apps.slice(1).map((app) => `statefulset/${app}`);
+  const timed = async (what: string, words: readonly string[], count: number): Promise<void> => {
+    const sinceMs = Date.now();
+    await kube.kubectl(...words);
+    await eventually(`${count} pods`, async () => {
+      const pods = await kube.pods();
+      const isReady = ({ status }: TestPod) => status.containerStatuses?.[0].ready === true;
+      return pods.length === count && pods.every(isReady);
+    });
+    t.diagnostic(`${what}: ${Date.now() - sinceMs} ms, at a load of ${loadavg()[0].toFixed(1)}`);
+  };
+  await kube.kubectl('cordon', 'm1', 'm3');
+  try {
+    await kube.apply(apps.map((app) => statefulSetOf(app, podOn('m2'))));
+    await timed('first start', ['get', 'statefulsets'], apps.length);
+    for (let round = 0; round < 3; round++) {
+      await timed('stop', ['scale', '--replicas=0', ...sets], 1);
+      await timed('start', ['scale', '--replicas=1', ...sets], apps.length);
+    }
+    await kube.kubectl('uncordon', 'm1', 'm3');
+    await timed('drain', ['drain', 'm2', '--pod-selector=app'], apps.length);
+  } finally {
+    await kube.kubectl('uncordon', ...MACHINES);
+  }
+  assert.equal(await eventsOf(kube, 'Failover'), '');
+});
+
+function eventsOf(kube: Kubernetes, reason: string): Promise<string> {
+  return kube.kubectl('get', 'events', '--field-selector', `reason=${reason}`);
+}
+
 /** A pod that prefers a machine, and notes its starts and its clean stops in its volume. */
-function podOn(machine: string): object {
+function podOn(machine: string, hasSecondVolume = false): object {
   const matchExpressions = [{ key: 'kubernetes.io/hostname', operator: 'In', values: [machine] }];
   const preferred = [{ weight: 100, preference: { matchExpressions } }];
   const volumeMounts = [{ name: 'data', mountPath: '/data' }];
+  if (hasSecondVolume) volumeMounts.push({ name: 'more', mountPath: '/more' });
   return {
     affinity: { nodeAffinity: { preferredDuringSchedulingIgnoredDuringExecution: preferred } },
     containers: [

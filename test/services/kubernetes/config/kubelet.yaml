@@ -19,7 +19,3 @@ authorization: { mode: AlwaysAllow }
 resolvConf: ''
 clusterDNS: [10.77.0.254]
 clusterDomain: cluster.local
-
-# The computer's disk may be nearly full, and a deleted image could not be pulled again.
-imageGCHighThresholdPercent: 100
-evictionHard: { nodefs.available: 100Mi }
