@@ -50,7 +50,7 @@ export const FAILOVER_BUGS: Readonly<Record<string, Bug>> = {
   },
   'failover: only the leader knows a reprieve': {
     story: 'failover/starved',
-    edits: [[ROLL_CALL, 'roll.reprieves ?? []', '[]']],
+    edits: [[REPRIEVES, 'of list)', 'of [])']],
   },
   'failover: a machine that has died gets a reprieve': {
     story: 'failover/dead-twice',

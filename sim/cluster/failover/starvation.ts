@@ -1,5 +1,6 @@
 /** A machine lives, but stalls whenever its pods start. The election timeout is one second. */
 
+import { must } from '../../../src/base/pure/assert.ts';
 import { REPRIEVE_MS } from '../../../src/cluster/control/reprieves.ts';
 import { SOON_MS } from '../attach/scene.ts';
 import type { Machine } from '../machine.ts';
@@ -14,7 +15,7 @@ const FAILOVER_MS = { usual: 9000, reprieved: 20_000 };
 /** Only the first stall costs the pods, also under new leaders. A real death is still noticed. */
 export async function starveMachine(scene: FailoverScene): Promise<void> {
   const { draw, plane } = scene;
-  const victim = scene.cast.one;
+  const victim = draw.pick(scene.hosts.filter((machine) => machine !== scene.catalogLeader));
   const others = scene.hosts.filter((machine) => machine !== victim);
   await scene.deploy(victim, 'plain', 'plain');
   for (const { id } of others) plane.setCordoned(id, true);
@@ -51,7 +52,9 @@ export async function dieTwice(scene: FailoverScene): Promise<void> {
 }
 
 async function stall(scene: FailoverScene, machine: Machine, forMs: number): Promise<void> {
-  await scene.inject('pause', machine, forMs);
+  const ended = scene.inject('pause', machine, forMs);
+  scene.world.network.onPause(must(machine.lifetime, () => `${machine.id} is down`));
+  await ended;
   await scene.pause(3000);
   await scene.expectHealthy();
   await scene.expectRunning(SOON_MS);
