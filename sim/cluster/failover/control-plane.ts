@@ -9,14 +9,22 @@ export interface Workload {
   readonly name: string;
   /** A StatefulSet waits until the old pod is gone, and uses its name again. */
   readonly kind: 'ReplicaSet' | 'StatefulSet';
-  /** A `bystander` has only another driver's volume, and a `mixed` pod has both. */
-  readonly trait: 'plain' | 'bystander' | 'bare' | 'opted out' | 'mixed' | 'pinned';
+  /**
+   * A `bystander` has only another driver's volume. A `mixed` pod has both, and a `sharing` one has
+   * a second claim that is meant for many machines.
+   */
+  readonly trait: 'plain' | 'bystander' | 'bare' | 'opted out' | 'mixed' | 'sharing' | 'pinned';
   /** The machine of its first pod. */
   readonly home: string;
 }
 
 /** The namespace of all pods. */
 export const NAMESPACE = 'apps';
+
+/** Whether a workload must run again while its machine is down. */
+export function failsOver({ kind, trait }: Workload): boolean {
+  return trait === 'plain' || trait === 'sharing' || (trait === 'mixed' && kind === 'ReplicaSet');
+}
 
 /** The API server, the controllers and the scheduler. None of them notices a dead machine. */
 export class ControlPlane {
@@ -39,8 +47,27 @@ export class ControlPlane {
       spec: { csi, claimRef: { namespace: NAMESPACE, name } },
       status: { phase: 'Bound' },
     });
+    if (trait === 'sharing')
+      this.server.create('PersistentVolume', {
+        metadata: { name: `${name}-films` },
+        spec: {
+          accessModes: ['ReadWriteMany'],
+          claimRef: { namespace: NAMESPACE, name: `${name}-films` },
+        },
+        status: { phase: 'Bound' },
+      });
     this.workloads.push(workload);
     this.#createPod(workload);
+  }
+
+  /** Deletes a workload and its pods. Its claim stays. */
+  remove(workload: Workload): void {
+    this.workloads.splice(this.workloads.indexOf(workload), 1);
+    for (const { metadata } of this.podsOf(workload)) this.server.delete('Pod', metadata);
+  }
+
+  setCordoned(name: string, unschedulable: boolean): void {
+    this.server.patch('Node', { name }, { spec: { unschedulable } });
   }
 
   workloadOf(pod: Pod): Workload | undefined {
@@ -68,7 +95,8 @@ export class ControlPlane {
         workload.kind === 'StatefulSet' || metadata.deletionTimestamp === undefined;
       if (!this.podsOf(workload).some(blocks)) this.#createPod(workload);
     }
-    const names = this.server.list('Node').map(({ metadata }) => metadata.name);
+    const open = this.server.list('Node').filter(({ spec }) => spec?.unschedulable !== true);
+    const names = open.map(({ metadata }) => metadata.name);
     const labelled = names.filter((name) => this.isLabelled(name));
     for (const { metadata, spec } of this.server.list('Pod'))
       if (spec.nodeName === undefined && labelled.length > 0)
@@ -78,6 +106,7 @@ export class ControlPlane {
   #createPod(workload: Workload): void {
     const { name, kind, trait, home } = workload;
     const count = this.countOf(workload);
+    const films = { name: 'films', persistentVolumeClaim: { claimName: `${name}-films` } };
     const { metadata } = this.server.create('Pod', {
       metadata: {
         namespace: NAMESPACE,
@@ -90,6 +119,7 @@ export class ControlPlane {
         volumes: [
           { name: 'data', persistentVolumeClaim: { claimName: name } },
           { name: 'more', [trait === 'mixed' ? 'iscsi' : 'projected']: {} },
+          ...(trait === 'sharing' ? [films] : []),
         ],
       },
     });
