@@ -20,7 +20,7 @@ export interface ReleasePart {
 const EMULATED = /^test\/services\/(?:image|platforms|packages|virtual-machines)\.test\.ts$/;
 
 /** The tests of services that start the test cluster of Kubernetes, or limit a node's memory. */
-const ON_CGROUP_V1 = /^test\/services\/(?:kubernetes\/(?!csi-sanity)|volumes\/small-machine)/;
+const ON_CGROUP_V1 = /^test\/services\/(?:kubernetes\/(?!csi-|helm)|volumes\/small-machine)/;
 
 /** The tests of services that install the executable. The others need only `dist`. */
 const FROM_PACKAGES = /^test\/services\/(?:deb|deploy\/\w+-machines|containers\/upgrade)\./;

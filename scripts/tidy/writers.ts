@@ -19,6 +19,7 @@ const EXEMPT: Readonly<Record<string, readonly string[]>> = {
     'volume/attach/plugin/plugin-server',
     'volume/attach/shared-mount',
     'cli/import/file',
+    'cli/init/kubernetes/pod-setup',
     'cli/compat/marmot/pane',
     'application/launch/jobs/job-server',
     'volume/mount/tenure-mount',

@@ -25,7 +25,9 @@ export const NODE_NAME = 'quorlite-node';
 /** One day. */
 export const DAY_MS = 86_400_000;
 
-const AUTHORITY_DAYS = 3650;
+/** How long a CA is valid. */
+export const AUTHORITY_DAYS = 3650;
+
 const ECDSA_WITH_SHA256 = '1.2.840.10045.4.3.2';
 const COMMON_NAME = '2.5.4.3';
 

@@ -16,6 +16,7 @@ export function addInitCommand(program: Command, onExit: (code: number) => void)
         'init db1 db2 --witness db3 --containers',
         'init db1 --archive s3://backups/shop --executable /usr/bin/quorlite',
         'init 10.0.0.1 10.0.0.2 10.0.0.3',
+        'init --helm',
         'init --kubernetes 10.0.0.1 10.0.0.2 10.0.0.3',
         'init --add 10.0.0.4',
       ],
@@ -52,11 +53,11 @@ export function addInitPodCommand(program: Command, onExit: (code: number) => vo
     program,
     {
       name: 'init-pod',
-      summary: 'Configure a pod; the manifest of init --kubernetes runs this.',
+      summary: 'Configure a pod; the Helm chart and the manifest run this.',
       examples: ['init-pod "$NODE_NAME" "$NODE_IP"'],
       notes:
-        'It writes /etc/quorlite. If the manifest lacks the address, it labels the machine\n' +
-        'instead, and Kubernetes removes the pod.\n',
+        'It writes /etc/quorlite. Without data, it first waits for the other machines. If a\n' +
+        'manifest lacks such a machine, it labels that instead, and Kubernetes removes the pod.\n',
       argument: { name: '<name>', about: "the machine's name in Kubernetes" },
       second: { name: '<address>', about: "the machine's IP address" },
       options: {},

@@ -13,7 +13,7 @@ import { kebabCase, resolveOptions } from '../options/table.ts';
 import { runOptions } from '../run-command/options.ts';
 import { serveOptions } from '../serve/options.ts';
 import { configurationOf } from './configuration.ts';
-import type { ClusterRecord } from './folder.ts';
+import { type ClusterRecord, usesChart } from './folder.ts';
 import { initError, type InitRequest } from './layout.ts';
 
 /** Only some machines have these options, or they contradict one that `init` writes. */
@@ -65,7 +65,9 @@ function readOptions(record: ClusterRecord, path: string): ClusterRecord['option
   for (const { key, place } of entries) {
     const edited =
       record.kubernetes === undefined ? "each machine's quorlite.toml" : 'the manifest';
-    const remedy = `Remove it from ${place}, and edit ${edited}`;
+    const remedy = `Remove it from ${place}${usesChart(record) ? '' : `, and edit ${edited}`}`;
+    if (usesChart(record) && (key === 'archive' || key === 'restore-from'))
+      throw initError(`the chart has the values archive and restoreFrom. ${remedy}`);
     if (own.includes(key) || RESERVED.includes(key))
       throw initError(`init sets ${key} itself. ${remedy}`);
     if (key === 'restore-at')
@@ -76,7 +78,8 @@ function readOptions(record: ClusterRecord, path: string): ClusterRecord['option
 
 function ownKeysOf(record: ClusterRecord): readonly string[] {
   const bare = { ...record, options: {} };
-  return record.machines.flatMap((one) =>
+  const machines = usesChart(record) ? [{ id: '', host: '0.0.0.0' }] : record.machines;
+  return machines.flatMap((one) =>
     Object.keys(parse(configurationOf(bare, one, { isFounder: true }))),
   );
 }

@@ -6,7 +6,7 @@ import { formatAddress, isLoopback, isWildcard } from '../../base/pure/address.t
 import { CONFIG_DIRECTORY, DATA_DIRECTORY } from '../machine/installed.ts';
 import { NODE_NAME } from './certificates.ts';
 import type { ClusterRecord, FirstStart } from './folder.ts';
-import { ACTIVE_PORT, type PlannedMachine } from './layout.ts';
+import { ACTIVE_PORT, type MachineLayout, type PlannedMachine } from './layout.ts';
 
 /** The lines around the options of `--options`. The script `install` uses them as patterns. */
 export const COMMON_MARKS = {
@@ -35,9 +35,15 @@ export function configurationOf(
   );
 }
 
+/** What decides the options that `init` sets itself. */
+export interface ClusterShape extends Pick<ClusterRecord, 'machines'> {
+  readonly layout: Omit<MachineLayout, 'user'>;
+  readonly kubernetes?: { readonly kubeletDir: string };
+}
+
 /** Returns the part of `quorlite.toml` that `init` sets itself. */
 export function ownSectionsOf(
-  { layout, machines, kubernetes }: ClusterRecord,
+  { layout, machines, kubernetes }: ClusterShape,
   { id, host, isWitness }: PlannedMachine,
   { isFounder, restoreFrom }: FirstStart,
 ): string {

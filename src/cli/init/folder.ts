@@ -3,17 +3,20 @@
  * `update-N`. A run writes its `cluster.json` last, and the newest of those describes the cluster.
  */
 
+import { createPrivateKey, X509Certificate } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 
 import { makeDurableDirectory, syncName } from '../../base/disk/durable.ts';
 import { messageOf } from '../../base/pure/errors.ts';
+import { shellWord } from '../../base/pure/shell-word.ts';
+import type { Signer } from './certificates.ts';
 import { initError, type MachineLayout, type PlannedMachine } from './layout.ts';
 
 /** The content of `cluster.json`. */
 export interface ClusterRecord {
-  /** Only a cluster on Kubernetes has format 3, so that release 0.6 still reads the others. */
-  readonly format: 2 | 3;
+  /** 3 is for a manifest, and 4 for the Helm chart, so that earlier releases read the others. */
+  readonly format: 2 | 3 | 4;
   readonly kubernetes?: KubernetesPlan;
   /** A random name, which is also that of the CA. */
   readonly name: string;
@@ -26,6 +29,7 @@ export interface ClusterRecord {
   readonly variables: Readonly<Record<string, string>>;
   /** The text of `--app-env`. Null unless the application has its own user. */
   readonly appEnv: string | null;
+  /** With the chart, a label chooses the machines, and this has at most a witness. */
   readonly machines: readonly PlannedMachine[];
   /** How many ids were given out. None is used twice. */
   readonly idsUsed: number;
@@ -45,7 +49,7 @@ export interface FirstStart {
   readonly restoreFrom?: string;
 }
 
-/** What the manifest needs beyond the rest of the record. */
+/** What the manifest needs beyond the rest of the record. The chart uses only `instance`. */
 export interface KubernetesPlan {
   /** Names this cluster in Kubernetes and on the machines' disks. A restore gets a new name. */
   readonly instance: string;
@@ -101,6 +105,45 @@ export function readFolder(directory: string): {
   return { record: readRecord(file), number, next: path.join(directory, `update-${number}`) };
 }
 
+/** Whether the Helm chart runs the cluster. */
+export function usesChart({ format }: ClusterRecord): boolean {
+  return format === 4;
+}
+
+/** Whether the first folder has a file. Users may keep its secrets elsewhere. */
+export function hasFirstFile(directory: string, name: string): boolean {
+  return fs.existsSync(path.join(directory, name));
+}
+
+/** Reads a file that only the first folder has. @throws {QuorliteError} `configuration` */
+export function readFirstFile(directory: string, name: string): string {
+  const file = path.join(directory, name);
+  try {
+    return fs.readFileSync(file, 'utf8');
+  } catch (error) {
+    throw initError(`put ${file} back from your backup (${messageOf(error)})`);
+  }
+}
+
+/** Reads the CA of the first folder. @throws {QuorliteError} `configuration` */
+export function readSigner(directory: string, { name, ca }: ClusterRecord): Signer {
+  const file = path.join(directory, 'ca.key');
+  try {
+    const key = fs.readFileSync(file, 'utf8');
+    if (new X509Certificate(ca).checkPrivateKey(createPrivateKey(key))) return { name, key };
+  } catch (error) {
+    throw initError(`put the CA's key back at ${file} (${messageOf(error)})`);
+  }
+  throw initError(`${file} is the key of another CA. Restore it from your backup`);
+}
+
+/** Returns the path of these parts as a user would type it. */
+export function shownPath(...parts: readonly string[]): string {
+  const file = path.join(...parts);
+  const relative = path.relative('.', file);
+  return shellWord(relative.startsWith('..') ? file : relative);
+}
+
 function readRecord(file: string): ClusterRecord {
   const text = fs.readFileSync(file, 'utf8');
   let record: (Omit<ClusterRecord, 'format'> & { readonly format?: unknown }) | null;
@@ -110,7 +153,8 @@ function readRecord(file: string): ClusterRecord {
     // The parser's message would quote the secrets.
     throw initError(`${file} is damaged. Restore it from your backup`);
   }
-  if (record?.format === 2 || record?.format === 3) return { ...record, format: record.format };
+  if (record?.format === 2 || record?.format === 3 || record?.format === 4)
+    return { ...record, format: record.format };
   if (record?.format === 1) {
     const layout = { ...record.layout, appUser: null, hasContainers: false };
     return { ...record, format: 2, layout, keepsArchive: false, variables: {}, appEnv: null };

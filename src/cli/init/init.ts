@@ -1,21 +1,41 @@
-import { createPrivateKey, randomBytes, X509Certificate } from 'node:crypto';
-import { existsSync, readFileSync } from 'node:fs';
-import path from 'node:path';
+import { randomBytes, X509Certificate } from 'node:crypto';
+import { existsSync } from 'node:fs';
 
 import { RENEW_MS } from '../../base/net/certificate-renewal.ts';
-import { messageOf } from '../../base/pure/errors.ts';
-import { shellWord } from '../../base/pure/shell-word.ts';
 import { hashPassword } from '../../cluster/users/password.ts';
-import { EXCLUDED_LABEL } from '../../volume/kubernetes/names.ts';
 import { kebabCase } from '../options/table.ts';
 import { archiveContentOf } from './archive-content.ts';
-import { certifyAuthority, DAY_MS, generateKey, type Signer } from './certificates.ts';
+import { certifyAuthority, DAY_MS, generateKey } from './certificates.ts';
 import { clientFiles } from './client-files.ts';
 import { withCommonOptions } from './common-options.ts';
 import { executableFiles } from './executable.ts';
-import { type ClusterRecord, type FolderFiles, readFolder, writeFolder } from './folder.ts';
-import { MANIFEST, manifestFiles } from './kubernetes/manifest.ts';
-import { checkPlatform, foundedOnKubernetes, installedOf, withPods } from './kubernetes/plan.ts';
+import {
+  type ClusterRecord,
+  type FolderFiles,
+  readFolder,
+  readSigner,
+  shownPath,
+  usesChart,
+  writeFolder,
+} from './folder.ts';
+import { forChart } from './kubernetes/chart.ts';
+import {
+  applyInstruction,
+  DELETE_OLD_PODS,
+  firstKubernetesFiles,
+  INCLUDE_MACHINES,
+  installInstruction,
+  laterKubernetesFiles,
+  RESTART_PODS,
+} from './kubernetes/files.ts';
+import { moveToChart } from './kubernetes/move.ts';
+import {
+  checkChartRequest,
+  checkPlatform,
+  foundedOnKubernetes,
+  installedOf,
+  withPods,
+} from './kubernetes/plan.ts';
 import {
   hostOf,
   initError,
@@ -51,10 +71,6 @@ const ALSO_LATER = [
   'kubeletDir',
 ] as const;
 
-const INCLUDE_MACHINES =
-  'Then, for each new machine that Kubernetes had before:\n' +
-  `  kubectl label node NAME ${EXCLUDED_LABEL}-`;
-
 const SHARED_USER =
   "Without --app-user, the application can read the node's secrets, and needs user namespaces.";
 
@@ -66,6 +82,12 @@ const SHARED_USER =
 export async function init(request: InitRequest): Promise<readonly string[]> {
   const { add, forget, renew, newSecret, dropOldSecret } = request;
   const isUpdate = add || renew || newSecret || dropOldSecret || forget.length > 0;
+  if (request.helm) {
+    checkChartRequest(request);
+    if (!isUpdate) return existsSync(request.dir) ? moveToChart(request) : await create(request);
+    if (!usesChart(readFolder(request.dir).record))
+      throw initError('--helm moves the cluster to the chart. Make other changes afterwards');
+  }
   if (request.restore && isUpdate)
     throw initError('--restore replaces all machines. Make other changes afterwards');
   if (request.restore) return await restore(request);
@@ -76,8 +98,9 @@ export async function init(request: InitRequest): Promise<readonly string[]> {
 
 async function create(request: InitRequest): Promise<readonly string[]> {
   const { dir, days } = request;
-  const machines = planMachines(request, [], 0);
-  checkPlatform(request, { isKubernetes: request.kubernetes, machines });
+  const isKubernetes = request.kubernetes || request.helm;
+  const machines = request.helm ? [] : planMachines(request, [], 0);
+  checkPlatform(request, { isKubernetes, machines });
   const layout = layoutOf(request);
   if (existsSync(dir))
     throw initError(
@@ -103,24 +126,26 @@ async function create(request: InitRequest): Promise<readonly string[]> {
       { username: 'prometheus', password: await hashPassword(prometheus), perms: ['status'] },
       { username: '*', perms: ['ready'] },
     ],
-    ...(request.kubernetes && foundedOnKubernetes(signer.name)),
+    ...(isKubernetes && foundedOnKubernetes(signer.name, request)),
   };
-  const record = withPods(withCommonOptions(bare, request), request, () => signer);
+  const planned = withPods(withCommonOptions(bare, request), request, () => signer);
+  const record = request.helm ? forChart(planned) : planned;
   const how = { signer, days, isFounder: true, executable: executableFiles(request.executable) };
   const files = {
     '.gitignore': '*\n',
     'ca.key': signer.key,
     'prometheus-password': `${prometheus}\n`,
     ...clientFiles(record, dir, admin),
-    ...manifestFiles(record),
+    ...firstKubernetesFiles(record, { authorityKey: signer.key, prometheusPassword: prometheus }),
     ...inFolders(installedOf(record, machines), (one) => setUpFiles(record, one, how)),
   };
   writeFolder(dir, files, record);
   return [
     ...applyInstruction(dir, record),
+    ...(request.helm ? installInstruction() : []),
     ...instructions(dir, installedOf(record, machines)),
     checkInstruction(dir),
-    `Keep ${shown(dir)} safe, and off the machines: it has the CA's key and the passwords.`,
+    `Keep ${shownPath(dir)} safe, and off the machines: it has the CA's key and the passwords.`,
     ...newKeyNote(bare, record, dir),
     ...shapeWarning(record),
     ...(layout.application !== null && layout.appUser === null ? [SHARED_USER] : []),
@@ -131,6 +156,7 @@ async function restore(request: InitRequest): Promise<readonly string[]> {
   const { dir, days } = request;
   checkUpdate(request);
   const { record: before, next } = readFolder(dir);
+  if (usesChart(before)) checkChartRequest(request);
   const isKubernetes = before.kubernetes !== undefined;
   const machines = planMachines({ ...request, kubernetes: isKubernetes }, [], before.idsUsed);
   checkPlatform(request, { isKubernetes, machines });
@@ -154,18 +180,19 @@ async function restore(request: InitRequest): Promise<readonly string[]> {
   };
   const files = {
     ...clientFiles(record, next, null),
-    ...manifestFiles(record),
+    ...laterKubernetesFiles(record, dir),
     ...inFolders(installedOf(record, machines), (one) => setUpFiles(restoring, one, how)),
   };
   const content = await archiveContentOf(record, archive);
   writeFolder(next, files, record);
   return [
+    ...(isKubernetes ? [DELETE_OLD_PODS] : []),
     ...applyInstruction(next, record),
     ...instructions(next, installedOf(record, machines)),
     checkInstruction(next),
     ...droppedOptions(before, record),
     'These machines take the archive over, unless the old cluster still writes it. ' +
-      `If that runs, delete ${shown(next)} instead.`,
+      `If that runs, delete ${shownPath(next)} instead.`,
     ...content,
   ];
 }
@@ -174,7 +201,8 @@ function update(request: InitRequest): readonly string[] {
   const { dir, days, add, renew, newSecret, dropOldSecret } = request;
   checkUpdate(request);
   const { record: before, number, next } = readFolder(dir);
-  const kept = without(before.machines, request.forget);
+  if (usesChart(before)) checkChartRequest(request);
+  const kept = without(before, request.forget);
   const kubernetes = before.kubernetes !== undefined;
   const added = add ? planMachines({ ...request, kubernetes }, kept, before.idsUsed) : [];
   checkPlatform(request, { isKubernetes: kubernetes, machines: [...kept, ...added] });
@@ -207,7 +235,7 @@ function update(request: InitRequest): readonly string[] {
   const files = {
     ...(extendsCa && { 'ca.crt': record.ca }),
     ...(changesMachines && clientFiles(record, next, null)),
-    ...manifestFiles(record),
+    ...laterKubernetesFiles(record, dir),
     ...inFolders(installedOf(record, kept), (one) => updateFiles(record, one, changes)),
     ...inFolders(installedOf(record, added), (one) =>
       setUpFiles(record, one, { ...signing(), executable, isFounder: false }),
@@ -218,13 +246,14 @@ function update(request: InitRequest): readonly string[] {
   return [
     ...request.forget.map((id) => `Later updates leave ${id} out.`),
     ...applyInstruction(next, record),
+    ...(usesChart(record) && needsRestart(request) ? [RESTART_PODS] : []),
     ...(kubernetes && request.hosts.length > 0 ? [INCLUDE_MACHINES] : []),
     ...instructions(next, [...updated, ...installedOf(record, added)]),
     ...(changesMachines ? [checkInstruction(next), ...shapeWarning(record)] : []),
     ...newKeyNote(before, record, next),
     ...droppedOptions(before, record),
     ...(newSecret ? ['When all machines have it, run init with --drop-old-secret.'] : []),
-    ...(extendsCa ? [`The CA was extended. Give ${shown(next)}/ca.crt to all clients.`] : []),
+    ...(extendsCa ? [`The CA was extended. Give ${shownPath(next)}/ca.crt to all clients.`] : []),
   ];
 }
 
@@ -246,14 +275,24 @@ function withNames({ layout }: ClusterRecord, names: readonly string[]): Cluster
   return { ...layout, names: [...new Set([...layout.names, ...names])] };
 }
 
-function without(machines: readonly PlannedMachine[], ids: readonly string[]): PlannedMachine[] {
+/** Whether the request changes what a node reads only at its start. */
+function needsRestart({ options, passEnv, name }: InitRequest): boolean {
+  return options !== null || passEnv.length > 0 || name.length > 0;
+}
+
+function without(record: ClusterRecord, ids: readonly string[]): PlannedMachine[] {
+  const { machines } = record;
   const known = machines.map(({ id }) => id);
   const unknown = ids.find((id) => !known.includes(id));
+  if (unknown !== undefined && usesChart(record))
+    throw initError(`the chart lists no machines. Remove the label of ${unknown} instead`);
   if (unknown !== undefined) throw initError(`${unknown} is none of ${known.join(', ')}`);
   const kept = machines.filter(({ id }) => !ids.includes(id));
-  if (kept.every(({ isWitness }) => isWitness))
-    throw initError('no machine with data would be left. Use --restore, or make a new cluster');
-  return kept;
+  if (usesChart(record) || kept.some(({ isWitness }) => !isWitness)) return kept;
+  const moved = record.kubernetes && '. If only their addresses have changed, --add those first';
+  throw initError(
+    `no machine with data would be left. Use --restore, or make a new cluster${moved ?? ''}`,
+  );
 }
 
 function nextSecrets(secrets: readonly string[], request: InitRequest): readonly string[] {
@@ -264,17 +303,6 @@ function nextSecrets(secrets: readonly string[], request: InitRequest): readonly
   if (!request.dropOldSecret) return secrets;
   if (secrets.length === 1) throw initError('there is no old secret. Begin with --new-secret');
   return secrets.slice(0, 1);
-}
-
-function readSigner(directory: string, { name, ca }: ClusterRecord): Signer {
-  const file = path.join(directory, 'ca.key');
-  try {
-    const key = readFileSync(file, 'utf8');
-    if (new X509Certificate(ca).checkPrivateKey(createPrivateKey(key))) return { name, key };
-  } catch (error) {
-    throw initError(`put the CA's key back at ${file} (${messageOf(error)})`);
-  }
-  throw initError(`${file} is the key of another CA. Restore it from your backup`);
 }
 
 function inFolders(
@@ -294,21 +322,13 @@ function instructions(directory: string, machines: readonly PlannedMachine[]): r
     'Copy each folder to its machine, and run its script `install` there as root:',
     ...machines.map(
       ({ id, host, isWitness }) =>
-        `  ${shown(path.join(directory, id))}  ${host}${isWitness ? '  (witness)' : ''}`,
+        `  ${shownPath(directory, id)}  ${host}${isWitness ? '  (witness)' : ''}`,
     ),
   ];
 }
 
-function applyInstruction(directory: string, { kubernetes }: ClusterRecord): readonly string[] {
-  if (kubernetes === undefined) return [];
-  return [
-    `When the machines can get the image ${kubernetes.image}, run:`,
-    `  kubectl apply -f ${shown(path.join(directory, MANIFEST))}`,
-  ];
-}
-
 function checkInstruction(directory: string): string {
-  const file = shown(path.join(directory, 'client.env'));
+  const file = shownPath(directory, 'client.env');
   return `Then check the cluster: . ${file} && quorlite status`;
 }
 
@@ -319,11 +339,12 @@ function newKeyNote(
 ): readonly string[] {
   if (!after.keepsArchive || before.options['archive-key'] === after.options['archive-key'])
     return [];
-  return [`Back up ${shown(directory)}: its cluster.json has the archive's key.`];
+  return [`Back up ${shownPath(directory)}: its cluster.json has the archive's key.`];
 }
 
-function shapeWarning({ machines, options }: ClusterRecord): readonly string[] {
-  if (machines.length > 2) return [];
+function shapeWarning(record: ClusterRecord): readonly string[] {
+  const { machines, options } = record;
+  if (machines.length > 2 || usesChart(record)) return [];
   if (machines.length === 2)
     return ['Warning: two machines stop when either fails. Add a third, which can be a --witness.'];
   return 'archive' in options
@@ -334,11 +355,6 @@ function shapeWarning({ machines, options }: ClusterRecord): readonly string[] {
 function droppedOptions(before: ClusterRecord, after: ClusterRecord): readonly string[] {
   const keys = Object.keys(before.options).filter((key) => !(key in after.options));
   return keys.map((key) => `Warning: this removes ${key}, which the file of --options lacks.`);
-}
-
-function shown(file: string): string {
-  const relative = path.relative('.', file);
-  return shellWord(relative.startsWith('..') ? file : relative);
 }
 
 function randomText(bytes: number): string {

@@ -31,6 +31,7 @@ export interface InitOptions {
   readonly proxy: readonly string[];
   readonly health: string | null;
   readonly workdir: string | null;
+  readonly helm: boolean;
   readonly kubernetes: boolean;
   readonly image: string | null;
   readonly kubeletDir: string | null;
@@ -105,6 +106,11 @@ export const initOptions: OptionTable<InitOptions> = {
   workdir: optional(text('directory'), {
     group: APPLICATION,
     about: "absolute path of the application's working directory",
+  }),
+  helm: option(flag(), {
+    group: KUBERNETES,
+    about: "write only the Secret for the Helm chart; also moves a manifest's cluster to it",
+    default: 'false',
   }),
   kubernetes: option(flag(), {
     group: KUBERNETES,

@@ -1,124 +1,138 @@
 // Tier: service
 
-// Runs every command of docs/protect/kubernetes.md, in its order. It empties the cluster.
+// Runs every command of docs/protect/kubernetes.md, with the real Helm. It empties the cluster.
 
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 
-import { DEFAULT_IMAGE } from '../../../src/cli/init/kubernetes/image-name.ts';
-import { EXCLUDED_LABEL, READY_LABEL } from '../../../src/volume/kubernetes/names.ts';
+import { NAMESPACE } from '../../../src/cli/init/kubernetes/daemon-set.ts';
 import { POCKETBASE } from '../containers/images.ts';
-import { type Check, EMAIL, PASSWORD } from '../volumes/application.ts';
-import { DAEMON_SET, driverReady, importDriverImage, initFolderOf } from './harness/driver.ts';
-import { GuideReader } from './harness/guide-reader.ts';
-import { ensureImage } from './harness/images.ts';
+import { DAEMON_SET, driverReady } from './harness/driver.ts';
+import {
+  archived,
+  bootSpare,
+  checkAndWrite,
+  driverContainers,
+  type GuideStory,
+  healthy,
+  loseDisks,
+  openStory,
+  readdress,
+  runSteps,
+  served,
+  setUpPocketBase,
+  SPARE,
+  useSpare,
+} from './harness/guide-story.ts';
 import { eventually, Kubernetes, MACHINES, WAIT_SECONDS } from './harness/kubernetes.ts';
 
-const SPARE = 'm4.pool-of-spare-machines.eu-central-1.compute.internal';
+const PAGE = 'kubernetes.md';
 const WAIT = `kubectl wait --timeout=${WAIT_SECONDS}s`;
+
+/** Only the block for a new Kubernetes has these lines in a row. */
+const INSTALL_AGAIN = 'storage=true\nhelm install';
 
 test("the guide's commands protect PocketBase, and keep its data through each change", async () => {
   await using kube = await Kubernetes.open();
-  const image = await importDriverImage(kube);
-  await ensureImage(kube, POCKETBASE);
-  await kube.reset();
-  await kube.control('boot', 'm4');
-  for (const machine of [...MACHINES, 'm4'])
-    await kube.on(machine, `ctr -n k8s.io images tag --force ${image} ${DEFAULT_IMAGE}`);
-  const guide = await GuideReader.open(kube);
-  const story = { kube, guide, image, checks: [] };
-  for (const step of [
+  const story = await openStory(kube, PAGE);
+  const hasRunAll = await runSteps(story, [
     install,
     runJob,
     restoreVolume,
     undoDeletion,
-    renew,
     upgrade,
+    rollBack,
     reinstall,
+    changeAddresses,
+    loseDisks,
+    copy,
     replaceMachines,
     recover,
-    restoreArchive,
-  ]) {
-    await step(story);
-    await checkAndWrite(story);
-    process.stdout.write(`${step.name}: passed after ${Math.round(process.uptime())} s\n`);
-  }
-  assert.deepEqual(guide.unread, []);
-  // Later tests of a shared cluster use this driver.
-  await guide.sh('kubectl delete -f pocketbase.yaml');
-  fs.rmSync(initFolderOf(kube), { recursive: true, force: true });
-  fs.renameSync(`${guide.folder}/quorlite-cluster`, initFolderOf(kube));
+    loseKubernetes,
+  ]);
+  if (hasRunAll) assert.deepEqual(story.guide.unread, []);
 });
 
-interface Story {
-  readonly kube: Kubernetes;
-  readonly guide: GuideReader;
-  readonly image: string;
-  /** One for each write that PocketBase has acknowledged. */
-  readonly checks: Check[];
-}
-
-async function install(story: Story): Promise<void> {
+async function install(story: GuideStory): Promise<void> {
   const { kube, guide } = story;
-  await guide.run('init --kubernetes');
-  await driverReady(kube);
-  const url = await served(story);
-  await guide.sh(`kubectl exec deploy/pocketbase -- \\
-    pocketbase superuser create ${EMAIL} ${PASSWORD} --dir /data/pb_data`);
-  await POCKETBASE.setUp(url);
-  await healthy(story);
-  assert.doesNotMatch(await guide.run('quorlite status'), /m4/);
+  await guide.run('init --helm', { 'machines: 3': 'machines: 3\ndataDir: /var/lib/disk' });
+  await setUpPocketBase(story);
+  assert.match(await kube.on('m1', 'ls /var/lib/disk/data'), /quorlite\.json/);
+  assert.match(await guide.run('quorlite status'), /Archive: .*healthy/);
   assert.match(await guide.run('volume list'), /pocketbase/);
+  // This is what the chart's PodMonitor has Prometheus do.
+  const metrics = await guide.sh(`key() {
+      kubectl -n ${NAMESPACE} get secret quorlite -o jsonpath="{.data.$1}" | base64 -d; }
+    curl -sSf --cacert <(key 'ca\\.crt') -u "$(key prometheus-user):$(key prometheus-password)" \\
+      https://${kube.addressOf('m2')}:4001/metrics`);
+  assert.match(metrics, /^quorlite_raft_has_leader/m);
 }
 
-async function runJob({ kube, guide }: Story): Promise<void> {
+async function runJob({ guide }: GuideStory): Promise<void> {
   await guide.run('create job');
   await guide.sh(`${WAIT} --for=condition=Complete job/trial
     kubectl exec deploy/pocketbase -- grep pb_data /data/usage.log
     kubectl delete job/trial cronjob/pocketbase-usage`);
-  await guide.run('get nodes');
-  const excluded = await kube.kubectl('get', 'nodes', '-o', 'name', '-l', EXCLUDED_LABEL);
-  assert.equal(excluded, `node/${SPARE}`);
-  assert.deepEqual([...(await driverContainers(kube)).keys()].toSorted(), MACHINES);
 }
 
-async function restoreVolume(story: Story): Promise<void> {
+async function restoreVolume(story: GuideStory): Promise<void> {
   const moment = new Date().toISOString();
   const mistake = await POCKETBASE.actions.row(await served(story), 'mistake');
   await story.guide.run('volume restore', { '10m ago': moment });
   await assert.rejects(mistake(await served(story)), /404/);
 }
 
-async function undoDeletion({ kube, guide }: Story): Promise<void> {
+async function undoDeletion({ kube, guide }: GuideStory): Promise<void> {
   await guide.sh('kubectl delete -f pocketbase.yaml');
   await eventually('the deletion', async () => (await kube.kubectl('get', 'pv')) === '');
   await guide.run('volume undrop');
 }
 
-async function renew({ kube, guide }: Story): Promise<void> {
-  const serial = (): Promise<string> =>
-    guide.sh('openssl s_client -connect 10.77.0.1:4001 < /dev/null | openssl x509 -noout -serial');
-  const containers = await driverContainers(kube);
-  const before = await serial();
-  await guide.run('--renew');
-  await eventually('the new certificate', async () => (await serial()) !== before);
-  assert.deepEqual(await driverContainers(kube), containers);
+async function upgrade({ kube, guide, image }: GuideStory): Promise<void> {
+  await guide.run('helm upgrade', { 'example.com/quorlite:NEW': image.name });
+  assert.ok((await kube.kubectl('get', ...DAEMON_SET, '-o', 'wide')).includes(image.name));
 }
 
-async function upgrade({ kube, guide, image }: Story): Promise<void> {
-  await guide.run('--image', { 'example.com/quorlite:NEW': image });
-  assert.ok((await kube.kubectl('get', ...DAEMON_SET, '-o', 'wide')).includes(image));
+async function rollBack({ kube, guide, image }: GuideStory): Promise<void> {
+  await guide.run('helm rollback');
+  assert.ok(!(await kube.kubectl('get', ...DAEMON_SET, '-o', 'wide')).includes(image.name));
 }
 
-async function reinstall({ kube, guide }: Story): Promise<void> {
-  for (const verb of ['delete', 'apply'])
-    await guide.sh(`kubectl ${verb} -f quorlite-cluster/update-2/quorlite.yaml`);
+async function reinstall({ kube, guide }: GuideStory): Promise<void> {
+  const before = [...(await driverContainers(kube)).values()];
+  await guide.run('helm uninstall');
   await driverReady(kube);
+  const after = [...(await driverContainers(kube)).values()];
+  assert.ok(after.every((id) => !before.includes(id)));
 }
 
-async function replaceMachines(story: Story): Promise<void> {
+async function changeAddresses(story: GuideStory): Promise<void> {
+  await readdress(story, MACHINES);
+}
+
+/** A second Kubernetes gets the same files. It has the data, and the first keeps the archive. */
+async function copy(story: GuideStory): Promise<void> {
+  await archived(story, 'before-copy');
+  const before = await driverContainers(story.kube);
+  await using kube = await story.kube.openSecond();
+  const second = { ...(await openStory(kube, PAGE, story.image)), checks: [...story.checks] };
+  for (const name of ['quorlite-cluster', 'quorlite-doc', 'values.yaml'])
+    fs.cpSync(join(story.guide.folder, name), join(second.guide.folder, name), { recursive: true });
+  await second.guide.run(INSTALL_AGAIN);
+  await checkAndWrite(second);
+  await eventually('the problem', async () =>
+    (await second.guide.sh('quorlite status --json || true')).includes('archive-in-use'),
+  );
+  await archived(story, 'after-copy');
+  await healthy(story);
+  assert.deepEqual(await driverContainers(story.kube), before);
+}
+
+async function replaceMachines(story: GuideStory): Promise<void> {
   const { kube, guide } = story;
+  await bootSpare(story);
   await kube.control('wipe', 'm2');
   await kube.control('boot', 'm2');
   // A node can be removed only after it has lost its volumes.
@@ -127,71 +141,23 @@ async function replaceMachines(story: Story): Promise<void> {
   await driverReady(kube);
   await healthy(story);
   const before = await driverContainers(kube);
+  assert.deepEqual([...before.keys()].toSorted(), MACHINES);
   await kube.control('wipe', 'm3');
   await served(story);
-  await guide.run('--forget', { m4: SPARE });
-  await eventually('the new machine', async () =>
-    (await kube.kubectl('get', 'nodes', '-l', `${READY_LABEL}=true`)).includes(SPARE),
-  );
-  await healthy(story);
-  const after = await driverContainers(kube);
-  for (const machine of ['m1', 'm2']) assert.equal(after.get(machine), before.get(machine));
-  // The application moves to the new machine, whose copy is then checked.
-  await guide.sh('kubectl cordon m1 m2; kubectl delete pod -l app=pocketbase');
-  await served(story);
-  await guide.sh('kubectl uncordon m1 m2');
+  await guide.run('remove m3', { m4: SPARE });
+  await useSpare(story, before);
 }
 
-async function recover(story: Story): Promise<void> {
+async function recover(story: GuideStory): Promise<void> {
   await archived(story, 'before-recovery');
-  await story.kube.control('wipe', 'm2', 'm4');
+  await story.kube.control('wipe', 'm2', 'm3', 'm4');
   await story.guide.run('quorlite recover', { 'quorlite recover': 'quorlite recover --yes' });
 }
 
-async function restoreArchive(story: Story): Promise<void> {
+async function loseKubernetes(story: GuideStory): Promise<void> {
   await archived(story, 'before-loss');
   await story.kube.reset();
-  await story.guide.run('--restore');
+  await story.guide.run(INSTALL_AGAIN);
   await driverReady(story.kube);
-}
-
-async function checkAndWrite(story: Story): Promise<void> {
-  const url = await served(story);
-  for (const check of story.checks) await check(url);
-  for (const action of [POCKETBASE.actions.row, POCKETBASE.actions.upload])
-    story.checks.push(await action(url, `write-${story.checks.length}-end`));
-}
-
-/** Waits until PocketBase answers through its Service, and returns the URL. */
-async function served({ kube }: Story): Promise<string> {
-  const url = await kube.urlOf('pocketbase');
-  await eventually('PocketBase', async () => {
-    const signal = AbortSignal.timeout(5000);
-    const answer = await fetch(url + POCKETBASE.health, { signal }).catch(() => null);
-    return answer?.ok;
-  });
-  return url;
-}
-
-async function healthy({ guide }: Story): Promise<void> {
-  await eventually('a good status', () => guide.sh('quorlite status').catch(() => null));
-}
-
-/** Waits until the archive has a new file, and so all earlier writes. */
-async function archived({ kube, guide }: Story, file: string): Promise<void> {
-  await guide.sh(`kubectl exec deploy/pocketbase -- sh -c 'echo text > /data/${file}'`);
-  const [pod] = await kube.pods('-n', 'quorlite-system', '--field-selector', 'spec.nodeName=m1');
-  const read = `cd "$(mktemp -d)"
-    quorlite volume export ${kube.namespace}/pocketbase copy --from file://${guide.archive}
-    cat copy/${file}`;
-  const exec = ['-n', 'quorlite-system', 'exec', pod.metadata.name, '--', 'sh', '-ec', read];
-  await eventually('the archive', () => kube.kubectl(...exec).catch(() => null));
-}
-
-/** Returns the id of the driver's container on each machine. */
-async function driverContainers(kube: Kubernetes): Promise<Map<string, string | undefined>> {
-  const pods = await kube.pods('-n', 'quorlite-system');
-  return new Map(
-    pods.map(({ spec, status }) => [spec.nodeName, status.containerStatuses?.[0].containerID]),
-  );
+  await healthy(story);
 }

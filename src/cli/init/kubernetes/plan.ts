@@ -9,9 +9,10 @@ import { directoryOfUrl } from '../../options/own-files.ts';
 import { kebabCase, optionEntries } from '../../options/table.ts';
 import { serveOptions } from '../../serve/options.ts';
 import { certifyNode, type Signer } from '../certificates.ts';
-import type { ClusterRecord, FirstStart, KubernetesPlan } from '../folder.ts';
+import { type ClusterRecord, type FirstStart, type KubernetesPlan, usesChart } from '../folder.ts';
 import { initError, type InitRequest, isGiven, type PlannedMachine } from '../layout.ts';
 import { DEFAULT_IMAGE, isImageName } from './image-name.ts';
+import { STORAGE_LABEL } from './pod-files.ts';
 
 const ONLY_KUBERNETES = ['image', 'kubeletDir'] as const;
 
@@ -29,17 +30,30 @@ const NOT_KUBERNETES = [
 /** With Kubernetes, only a witness is installed on its machine. */
 const ONLY_INSTALLED = ['executable', 'runAs'] as const;
 
+/** The flags that do not apply to the chart, and what takes their place. */
+const NOT_CHART = {
+  kubernetes: 'Give only one of --helm and --kubernetes',
+  image: 'Set its value image',
+  kubeletDir: 'Set its value kubeletDir',
+  archive: 'Set its value archive',
+  httpPort: 'Set its value httpPort',
+  peerPort: 'Set its value peerPort',
+  add: `Give the machine the label ${STORAGE_LABEL}=true`,
+  restore: 'Install it with the same Secret and values, and it restores its archive',
+  witness: 'A witness needs the addresses of --kubernetes',
+} as const;
+
 /** The options of a node that do not work in the pod, and why. */
 const REFUSED_OPTIONS: Readonly<Record<string, string>> = {
   'http-verify-client': "the kubelet's probe has no certificate",
   'leave-on-stop': 'each restart of a pod would delete its data',
   'volume-plugin': 'no container engine sees the socket of a pod',
-  discovery: 'the manifest lists the machines',
+  discovery: 'the pods find each other',
   role: 'all pods would get that role',
 };
 
-/** A machine's folder must not hide these folders of the container, nor lie in them. */
-const CONTAINER_FOLDERS = [
+/** A machine's folder must not hide these, nor lie in them. The chart has the same list. */
+export const CONTAINER_FOLDERS: readonly string[] = [
   '/bin',
   '/dev',
   '/etc',
@@ -58,6 +72,15 @@ const CONTAINER_FOLDERS = [
   '/var/run',
   STATE_DIRECTORY,
 ];
+
+/** @throws {QuorliteError} `configuration` if the request has what the chart's values say */
+export function checkChartRequest(request: InitRequest): void {
+  for (const [name, remedy] of Object.entries(NOT_CHART))
+    if (isGiven(request[name as keyof typeof NOT_CHART]))
+      throw initError(`--${kebabCase(name)} does not apply to the Helm chart. ${remedy}`);
+  if (request.hosts.length > 0)
+    throw initError(`the Helm chart needs no addresses. ${NOT_CHART.add}`);
+}
 
 /** @throws {QuorliteError} `configuration` if the request has an option of the other platform */
 export function checkPlatform(
@@ -84,7 +107,10 @@ export function checkPlatform(
 }
 
 /** Returns the fields that put a new cluster on Kubernetes. `withPods` completes them. */
-export function foundedOnKubernetes(name: string): Pick<ClusterRecord, 'format' | 'kubernetes'> {
+export function foundedOnKubernetes(
+  name: string,
+  { helm }: InitRequest,
+): Pick<ClusterRecord, 'format' | 'kubernetes'> {
   const kubernetes = {
     instance: name,
     image: DEFAULT_IMAGE,
@@ -92,7 +118,7 @@ export function foundedOnKubernetes(name: string): Pick<ClusterRecord, 'format' 
     start: { isFounder: true },
     certificates: {},
   };
-  return { format: 3, kubernetes };
+  return { format: helm ? 4 : 3, kubernetes };
 }
 
 /** Returns those of the `machines` that get a folder with the script `install`. */
@@ -116,6 +142,9 @@ export function withPods(
 ): ClusterRecord {
   const before = record.kubernetes;
   if (before === undefined) return record;
+  const problem = podOptionsProblem(record.options, '--options');
+  if (problem !== null) throw initError(problem);
+  if (usesChart(record)) return record;
   const certificates: Record<string, string> = {};
   for (const { host } of record.machines.filter(({ isWitness }) => !isWitness)) {
     const needsNew = request.renew || request.restore || request.forget.includes(host);
@@ -127,12 +156,11 @@ export function withPods(
     instance: request.restore ? `${record.name}-${record.idsUsed}` : before.instance,
     image: request.image ?? before.image,
     kubeletDir: machineFolderOf('--kubelet-dir', request.kubeletDir ?? before.kubeletDir),
-    start: nextStart(record, request) ?? before.start,
+    start: nextStart(record, request, before.start),
     certificates,
   };
   if (!isImageName(kubernetes.image))
     throw initError(`--image needs a name with a tag or a digest, as in ${DEFAULT_IMAGE}`);
-  checkOptions(record.options);
   return { ...record, kubernetes };
 }
 
@@ -152,29 +180,39 @@ export function archiveParentsOf({ options }: ClusterRecord, plan: KubernetesPla
   return [...new Set(parents)];
 }
 
-/** Returns null if the request does not change how a machine without data starts. */
-function nextStart({ options, machines }: ClusterRecord, request: InitRequest): FirstStart | null {
-  const { archive } = options;
-  if (request.restore && archive !== undefined) return { isFounder: true, restoreFrom: archive };
-  // The cluster exists by now. New machines must not form a second one.
-  if (request.add || request.forget.length > 0) return { isFounder: machines.length === 1 };
-  return null;
-}
-
-function checkOptions(options: ClusterRecord['options']): void {
+/** Returns why pods cannot have one of the options, which are from `origin`, or null. */
+export function podOptionsProblem(
+  options: ClusterRecord['options'],
+  origin: string,
+): string | null {
   for (const [name, { ownFile }] of optionEntries(serveOptions)) {
     const key = kebabCase(name);
     const value = options[key];
     if (value === undefined || value === 'false') continue;
     const reason = REFUSED_OPTIONS[key];
-    if (reason !== undefined) throw initError(`remove ${key} from --options, because ${reason}`);
+    if (reason !== undefined) return `remove ${key} from ${origin}, because ${reason}`;
     if (ownFile === undefined) continue;
     const isPath = ownFile.pathsIn === undefined || /^\.{0,2}\//.test(value);
     if (isPath && !value.startsWith(`${STATE_DIRECTORY}/`))
-      throw initError(
-        `the pods cannot see the file of ${key}. Put it in ${STATE_DIRECTORY} on each machine`,
-      );
+      return `the pods cannot see the file of ${key}. Put it in ${STATE_DIRECTORY} on each machine`;
   }
+  return null;
+}
+
+function nextStart(
+  { options, machines }: ClusterRecord,
+  request: InitRequest,
+  before: FirstStart,
+): FirstStart {
+  const { archive } = options;
+  if (request.restore && archive !== undefined) return { isFounder: true, restoreFrom: archive };
+  // Only the image of release 0.7 reads this. Its new machines would form a second cluster.
+  if (request.add || request.forget.length > 0) return { isFounder: machines.length === 1 };
+  if (before.restoreFrom === undefined) return before;
+  // The next loss of all disks must not bring back an archive that the cluster has left.
+  const restoreFrom = options['restore-from'] ?? archive;
+  const changesArchive = (request.archive ?? request.options) !== null;
+  return changesArchive && restoreFrom !== undefined ? { ...before, restoreFrom } : before;
 }
 
 /** Returns the usual form of a folder that the pod mounts at the machine's own path. */

@@ -1,18 +1,17 @@
 /** Makes a pod look like an installed machine, so that its commands need no options. */
 
+import { X509Certificate } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 
-import { syncName } from '../../../base/disk/durable.ts';
-import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
-import { nodeId } from '../../options/value.ts';
-import { COMMON_FILE, INSTANCE_FILE, machineFileOf } from './pod-files.ts';
+import { stringify } from 'smol-toml';
 
-/** The pod's machine, as Kubernetes knows it. */
-export interface PodMachine {
-  readonly name: string;
-  readonly address: string;
-}
+import { formatAddress } from '../../../base/pure/address.ts';
+import { AUTHORITY_DAYS, certifyNode } from '../certificates.ts';
+import { hadVolumes } from './pod-disk.ts';
+import { machineFileOf } from './pod-files.ts';
+import type { NodeStart, PodMachine } from './pod-peers.ts';
+import { isListed, podError, type PodSource, type TomlOptions } from './pod-source.ts';
 
 /** The pod's folders: the manifest's files, the node's configuration, and the machine's disk. */
 export interface PodFolders {
@@ -21,74 +20,77 @@ export interface PodFolders {
   readonly state: string;
 }
 
-/** Returns the name of the manifest's cluster. */
-export function instanceIn({ manifest }: PodFolders): string {
-  const file = path.join(manifest, INSTANCE_FILE);
-  if (fs.existsSync(file)) return fs.readFileSync(file, 'utf8');
-  throw podError(`${file} is missing. Only the manifest of init --kubernetes runs this command`);
-}
-
-/** Whether the manifest has the machine. */
-export function isListed({ address }: PodMachine, { manifest }: PodFolders): boolean {
-  return fs.existsSync(path.join(manifest, machineFileOf(address, 'toml')));
+/** All that decides a pod's configuration. */
+export interface PodPlan {
+  readonly machine: PodMachine;
+  readonly source: PodSource;
+  readonly start: NodeStart;
 }
 
 /**
- * Writes the configuration of a listed machine. It can be repeated.
- *
- * @throws {QuorliteError} `configuration` for too long a name, or for another cluster's data
+ * A node that has found no cluster exits, so that its pod looks at the machines again. After ten
+ * minutes of running, kubelet restarts a container without a growing pause.
  */
-export function setUpPod({ name, address }: PodMachine, folders: PodFolders): void {
-  const source = (file: string): string => path.join(folders.manifest, file);
+const JOIN_TIMEOUT = '11m';
+
+/**
+ * Writes the node's configuration. It can be repeated.
+ *
+ * @throws {QuorliteError} `configuration` if the machine can get no certificate
+ */
+export function setUpPod(plan: PodPlan, folders: PodFolders): void {
+  const { machine, source } = plan;
   const target = (file: string): string => path.join(folders.config, file);
-  const instance = instanceIn(folders);
-  checkName(name);
-  markDisk(folders.state, instance);
+  const write = (file: string, text: string): void =>
+    fs.writeFileSync(target(file), text, { mode: 0o600 });
+  // Through links, a running node sees the certificates and secrets of a later Secret.
+  const link = (file: string, to: string): void =>
+    fs.symlinkSync(path.join(folders.manifest, to), target(file));
+  const linked = ['users.json', 'cluster-secret', 'ca.crt'];
   fs.chmodSync(folders.config, 0o755);
-  const parts = [machineFileOf(address, 'toml'), COMMON_FILE];
-  const sections = parts.map((file) => fs.readFileSync(source(file), 'utf8'));
-  const configuration = `id = "${name}"\n${sections.join('\n')}`;
-  fs.writeFileSync(target('quorlite.toml'), configuration, { mode: 0o600 });
-  fs.writeFileSync(target('machine'), `${name} of ${instance}\n`);
-  // Through links, a running node sees the certificates and secrets of a later manifest.
-  for (const file of ['users.json', 'cluster-secret', 'ca.crt', 'node.pem']) {
-    fs.rmSync(target(file), { force: true });
-    fs.symlinkSync(
-      source(file === 'node.pem' ? machineFileOf(address, 'pem') : file),
-      target(file),
-    );
-  }
+  for (const file of [...linked, 'node.pem']) fs.rmSync(target(file), { force: true });
+  for (const file of linked) link(file, file);
+  if (isListed(source, machine)) link('node.pem', machineFileOf(machine.address, 'pem'));
+  else write('node.pem', certifyPod(plan, fs.readFileSync(target('ca.crt'), 'utf8')));
+  const restoring = restoreOptionsOf(source.options, hadVolumes(folders.state));
+  write('quorlite.toml', stringify({ ...restoring, ...nodeOptionsOf(plan) }));
+  fs.writeFileSync(target('machine'), `${machine.name} of ${source.instance}\n`);
 }
 
-/** Returns the error for a pod that cannot start its node. */
-export function podError(reason: string): QuorliteError {
-  return new QuorliteError('configuration', `Cannot set up the pod: ${reason}`);
-}
-
-function checkName(name: string): void {
-  try {
-    nodeId().parse(name);
-  } catch (error) {
+/** The pod has the CA's key, so a short life of its certificate would protect nothing. */
+function certifyPod({ machine: { address }, source }: PodPlan, ca: string): string {
+  const { authorityKey: key, names } = source;
+  if (key === null)
     throw podError(
-      `the machine's name ${name} becomes the node's id, but ${messageOf(error)}. ` +
-        "Shorten the name with the kubelet's --hostname-override",
+      `this machine has the cluster's data, but its new address ${address} has no certificate. ` +
+        'Give it its old address, or apply the manifest that this writes: ' +
+        `quorlite init --add ${address}`,
     );
-  }
+  const name = new X509Certificate(ca).subject.replace(/^CN=/, '');
+  return certifyNode({ name, key }, [address, ...names], AUTHORITY_DAYS);
 }
 
-/** With old data, a node would skip a restore, or write the archive with another cluster's key. */
-function markDisk(state: string, instance: string): void {
-  const mark = path.join(state, INSTANCE_FILE);
-  const data = path.join(state, 'data');
-  const owner = fs.existsSync(mark) ? fs.readFileSync(mark, 'utf8').trim() : 'another node';
-  if (owner === instance) return;
-  if (fs.existsSync(data) && fs.readdirSync(data).length > 0)
-    throw podError(
-      `${data} on this machine belongs to ${owner}, but this manifest is for ${instance}. ` +
-        'Apply the manifest of that data. If the data is retired, move it away',
-    );
-  fs.chmodSync(state, 0o700);
-  fs.writeFileSync(mark, `${instance}\n`, { flush: true });
-  syncName(mark);
-  syncName(state);
+/**
+ * A new cluster restores its own archive, and a cluster with data ignores these options. If
+ * Kubernetes has volumes, an archive without content is not the right one.
+ */
+function restoreOptionsOf(options: TomlOptions, hasVolumes: boolean): TomlOptions {
+  const from = options['restore-from'] ?? options['archive'];
+  if (from === undefined || 'auto-restore' in options) return {};
+  return { 'restore-from': from, 'restore-required': hasVolumes };
+}
+
+function nodeOptionsOf({ machine, source, start }: PodPlan): TomlOptions {
+  const peerOf = (host: string): string => formatAddress({ host, port: source.peerPort });
+  // With its own address, the list is never empty, which would make the node run alone.
+  const join = [machine.address, ...start.others].map(peerOf).toSorted();
+  return {
+    ...(start.kind !== 'resume' && { 'join-timeout': JOIN_TIMEOUT }),
+    ...source.options,
+    id: machine.name,
+    http: formatAddress({ host: machine.address, port: source.httpPort }),
+    peer: peerOf(machine.address),
+    join,
+    'bootstrap-expect': start.kind === 'found' ? join.length : 0,
+  };
 }

@@ -71,6 +71,9 @@ export interface PodVolume {
 export interface KubeNode {
   readonly metadata: ObjectMeta;
   readonly spec?: { readonly unschedulable?: boolean };
+  readonly status?: {
+    readonly addresses?: readonly { readonly type: string; readonly address: string }[];
+  };
 }
 
 /** A size, which `bytesOfQuantity` reads. */

@@ -46,7 +46,7 @@ const SHAPES: { readonly [K in KubeKind]: Shape<KubeObjects[K]> } = {
     },
     status: { phase: true },
   },
-  Node: { metadata, spec: { unschedulable: true } },
+  Node: { metadata, spec: { unschedulable: true }, status: { addresses: true } },
   PersistentVolumeClaim: { metadata, spec: true, status: true },
   PersistentVolume: { metadata, spec: true, status: true },
   StorageClass: (object) => ({ ...object, metadata: cut(object.metadata, metadata) as ObjectMeta }),

@@ -22,21 +22,27 @@ export async function ensureDriver(kube: Kubernetes): Promise<void> {
 
 /** Builds the image, gives it to the machines under a new name, and returns that. */
 export async function importDriverImage(kube: Kubernetes): Promise<string> {
-  const name = `localhost/quorlite:test-${Date.now()}`;
   const archive = join(kube.folder, `state/quorlite-${process.pid}.tar`);
-  const build = `"$0" scripts/build-image.ts --fast --name ${name} ${process.arch}
-    mv build/oci/quorlite-image-${process.arch}.tar "$1"`;
-  // Test files that run side by side share the folder of the build.
-  const locked = ['scripts/build-image.ts', 'sh', '-ec', build, process.execPath, archive];
-  await promisify(execFile)('flock', locked, { cwd: ROOT });
+  const name = await buildDriverImage(archive);
   await kube.control('import', archive);
   fs.rmSync(archive);
   return name;
 }
 
+/** Writes the image to the file `archive`, and returns its new name. */
+export async function buildDriverImage(archive: string): Promise<string> {
+  const name = `localhost/quorlite:test-${Date.now()}`;
+  const build = `"$0" scripts/build-image.ts --fast --name ${name} ${process.arch}
+    mv build/oci/quorlite-image-${process.arch}.tar "$1"`;
+  // Test files that run side by side share the folder of the build.
+  const locked = ['scripts/build-image.ts', 'sh', '-ec', build, process.execPath, archive];
+  await promisify(execFile)('flock', locked, { cwd: ROOT });
+  return name;
+}
+
 /** Installs or upgrades the driver. A new one takes `ELECTION_TIMEOUT`, if that is set. */
 export async function applyDriver(kube: Kubernetes, image: string): Promise<void> {
-  const folder = initFolderOf(kube);
+  const folder = join(kube.folder, 'state/quorlite');
   const init = ['init', '--dir', folder, '--image', image];
   if (!(await hasDriver(kube))) {
     const timeout = process.env['ELECTION_TIMEOUT'];
@@ -56,14 +62,9 @@ export async function applyDriver(kube: Kubernetes, image: string): Promise<void
   );
 }
 
-/** Returns the folder in which `quorlite init` has written the installed manifest. */
-export function initFolderOf(kube: Kubernetes): string {
-  return join(kube.folder, 'state/quorlite');
-}
-
 /** Waits until each machine's node is ready. After a crash, the API's view alone is out of date. */
 export async function driverReady(kube: Kubernetes): Promise<void> {
-  const urls = MACHINES.map((machine) => `https://${addressOf(machine)}:4001/readyz`);
+  const urls = MACHINES.map((machine) => `https://${kube.addressOf(machine)}:4001/readyz`);
   const curl = ['curl', '--fail', '--fail-early', '--insecure', '--max-time', '10', ...urls];
   await kube.rolledOut(...DAEMON_SET);
   await eventually('the nodes', () => kube.control('in', ...curl).catch(() => null));

@@ -5,11 +5,15 @@ import { join } from 'node:path';
 import { ROOT } from '../../../../scripts/root.ts';
 import { shellWord } from '../../../../src/base/pure/shell-word.ts';
 import { parsePage } from '../../../docs/pages.ts';
+import { installed } from '../../volumes/application.ts';
 import { type Kubernetes, WAIT_SECONDS } from './kubernetes.ts';
 
-const GUIDE = 'docs/protect/kubernetes.md';
+/** Helm, as `test/services/volumes/install helm` provides it. `HELM` names another. */
+export const HELM: string = process.env['HELM'] ?? installed('helm', 'conda/bin/helm');
 
-/** Runs the guide's blocks of commands, with the addresses and the namespace of the test. */
+const NEWEST_UPDATE = '"$(ls -dv quorlite-cluster/update-* | tail -1)"';
+
+/** Runs a guide's blocks of commands, with the addresses and the namespace of the test. */
 export class GuideReader {
   /** The reader's working directory. */
   readonly folder: string;
@@ -17,10 +21,14 @@ export class GuideReader {
   readonly archive: string;
   /** The blocks that have not run yet. */
   readonly unread: string[];
+  /** The checkout whose `quorlite` the reader has. */
+  checkout: string = ROOT;
   readonly #kube: Kubernetes;
 
-  constructor(kube: Kubernetes) {
-    const { blocks } = parsePage(GUIDE, fs.readFileSync(join(ROOT, GUIDE), 'utf8'));
+  /** `page` is a file in `docs/protect`. */
+  constructor(kube: Kubernetes, page: string) {
+    const path = `docs/protect/${page}`;
+    const { blocks } = parsePage(path, fs.readFileSync(join(ROOT, path), 'utf8'));
     this.unread = blocks.filter(({ language }) => language === 'sh').map(({ code }) => code);
     this.folder = join(kube.folder, 'state', kube.namespace);
     this.archive = `/srv/archive/${kube.namespace}`;
@@ -28,26 +36,28 @@ export class GuideReader {
   }
 
   /** Makes the archive and the example's files. The nodes take `ELECTION_TIMEOUT`, if it is set. */
-  static async open(kube: Kubernetes): Promise<GuideReader> {
-    const reader = new GuideReader(kube);
+  static async open(kube: Kubernetes, page: string): Promise<GuideReader> {
+    const reader = new GuideReader(kube, page);
     const timeout = process.env.ELECTION_TIMEOUT;
     fs.mkdirSync(reader.folder);
     if (timeout) fs.writeFileSync(`${reader.folder}/slow.toml`, `election-timeout = "${timeout}"`);
-    await kube.on('m1', `mkdir ${reader.archive}`);
+    await kube.on('m1', `mkdir -p ${reader.archive}`);
     await reader.sh('for file in pocketbase{,-job}.yaml; do quorlite help $file > $file; done');
     await reader.sh(`kubectl config set-context --current --namespace ${kube.namespace}`);
     return reader;
   }
 
-  /** Runs the next block, which must have the text `expected`. Prints and returns its output. */
+  /** Runs the first unread block with the text `expected`. Prints and returns its output. */
   async run(expected: string, changes: Readonly<Record<string, string>> = {}): Promise<string> {
-    let script = this.unread.shift();
-    assert.ok(script !== undefined && script.includes(expected), `The next block is: ${script}`);
+    const at = this.unread.findIndex((block) => block.includes(expected));
+    assert.notEqual(at, -1, `No unread block has: ${expected}`);
+    let [script] = this.unread.splice(at, 1);
     const replacements = {
       '10.0.0.': '10.77.0.',
       '10.0.1.': '10.77.0.',
       '/mnt/backups/shop': this.archive,
       'default/': `${this.#kube.namespace}/`,
+      'quorlite-cluster/update-N': NEWEST_UPDATE,
       ...changes,
     };
     for (const [from, to] of Object.entries(replacements)) script = script.replaceAll(from, to);
@@ -58,12 +68,13 @@ export class GuideReader {
 
   /** Runs a script in the reader's shell. */
   sh(script: string): Promise<string> {
-    const program = [process.execPath, join(ROOT, 'bin/quorlite.js')].map(shellWord).join(' ');
+    const program = [process.execPath, join(this.checkout, 'bin/quorlite.js')].map(shellWord);
     const whole = `cd ${shellWord(this.folder)}
-      quorlite() { ${program} "$@"; }
-      [ -e kubeconfig ] || kubectl config view --raw --flatten > kubeconfig
+      quorlite() { ${program.join(' ')} "$@"; }
+      helm() { HOME=/run ${shellWord(HELM)} "$@"; }
+      [ -e kubeconfig ] || (umask 77; kubectl config view --raw --flatten > kubeconfig)
       export KUBECONFIG=$PWD/kubeconfig
-      [ ! -e slow.toml ] || export QUORLITE_INIT_OPTIONS=slow.toml
+      [ ! -e slow.toml ] || [ -e quorlite-cluster ] || export QUORLITE_INIT_OPTIONS=slow.toml
       for file in quorlite-cluster/{,*/}client.env; do [ ! -e "$file" ] || . "$file"; done
       ${script}`;
     return this.#kube.control('in', 'timeout', String(2 * WAIT_SECONDS), 'bash', '-ec', whole);

@@ -44,21 +44,23 @@ export interface TestPod {
 export class Kubernetes implements AsyncDisposable {
   /** The cluster's `KUBE_DIR`. */
   readonly folder: string;
-  readonly namespace: string = `test-${randomBytes(3).toString('hex')}`;
+  readonly namespace: string;
   readonly #env: NodeJS.ProcessEnv;
   readonly #resources = new AsyncDisposableStack();
 
-  constructor(folder: string) {
+  /** With an `original`, this cluster has its namespace and its `/srv/archive`. */
+  constructor(folder: string, original?: Kubernetes) {
+    const shared = original && { KUBE_ARCHIVE: join(original.folder, 'state/archive') };
     this.folder = resolve(folder);
-    this.#env = { ...process.env, KUBE_DIR: this.folder };
+    this.namespace = original?.namespace ?? `test-${randomBytes(3).toString('hex')}`;
+    this.#env = { ...process.env, ...shared, KUBE_DIR: this.folder };
   }
 
   /** Uses the cluster that runs in `KUBE_DIR`. Without that variable, starts a new one. */
   static async open(): Promise<Kubernetes> {
     const running = process.env['KUBE_DIR'];
-    const fresh = installed('kubernetes', 'runs', `${Date.now()}-${process.pid}`);
     await using undo = new AsyncDisposableStack();
-    const kube = undo.use(new Kubernetes(running ?? fresh));
+    const kube = undo.use(new Kubernetes(running ?? freshFolder()));
     if (running === undefined) await kube.#start();
     await kube.#createNamespace();
     if (running !== undefined)
@@ -67,6 +69,22 @@ export class Kubernetes implements AsyncDisposable {
       });
     undo.move();
     return kube;
+  }
+
+  /** Starts another Kubernetes, which shares only the archives with this one. */
+  async openSecond(): Promise<Kubernetes> {
+    await using undo = new AsyncDisposableStack();
+    const second = undo.use(new Kubernetes(freshFolder(), this));
+    await second.#start();
+    await second.#createNamespace();
+    undo.move();
+    return second;
+  }
+
+  /** Returns the address of a machine, also after `readdress`. */
+  addressOf(machine: string): string {
+    const file = join(this.folder, `state/${machine}.address`);
+    return fs.existsSync(file) ? fs.readFileSync(file, 'utf8').trim() : addressOf(machine);
   }
 
   /** Runs the script `cluster`, as in `control('crash', 'm1')`, and returns its trimmed output. */
@@ -168,7 +186,7 @@ export class Kubernetes implements AsyncDisposable {
   }
 }
 
-/** Returns the address of a machine, such as `m1`. */
+/** Returns the first address of a machine, such as `m1`. */
 export function addressOf(machine: string): string {
   return `10.77.0.${machine.slice(1)}`;
 }
@@ -179,4 +197,8 @@ export function eventually<T>(
   find: () => T | false | null | undefined | Promise<T | false | null | undefined>,
 ): Promise<T> {
   return until<T>(what, async () => (await find()) || delay(POLL_MS, null), WAIT_SECONDS * 1000);
+}
+
+function freshFolder(): string {
+  return installed('kubernetes', 'runs', `${Date.now()}-${process.pid}`);
 }

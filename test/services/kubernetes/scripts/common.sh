@@ -27,7 +27,7 @@ fail() {
 }
 
 address_of() {
-  echo "10.77.0.${1#m}"
+  if [ -e "$STATE/$1.address" ]; then cat "$STATE/$1.address"; else echo "10.77.0.${1#m}"; fi
 }
 
 pod_range_of() {
