@@ -136,6 +136,20 @@ test('a founder restores its archive, which must have content if volumes exist',
   }
 });
 
+test('a member restores no archive that its cluster has got later', async (t) => {
+  const { init, podOf } = setUp(t);
+  const secret = await init('--helm');
+  const first = podOf(secret, chartFileOf({}));
+  await start(first, 'a 10.0.0.1', { machines: {} });
+  storeData(first);
+  const later = podOf(secret, chartFileOf({ options: { archive: ARCHIVE } }));
+  await start({ ...later, state: first.state }, 'a 10.0.0.1', {});
+  assert.partialDeepStrictEqual(nodeOptionsIn(later.config), {
+    archive: ARCHIVE,
+    restoreFrom: null,
+  });
+});
+
 test('a machine with data comes back at a new address, and only others are excluded', async (t) => {
   const { dir, init, podOf } = setUp(t);
   const manifest = await init('--kubernetes FD00:0::1 [fd00::2]');

@@ -13,7 +13,7 @@ import { createLogger } from '../../logger.ts';
 import { CONFIG_DIRECTORY, STATE_DIRECTORY } from '../../machine/installed.ts';
 import { nodeId } from '../../options/value.ts';
 import { hostOf } from '../layout.ts';
-import { isMemberDisk, markDisk, noteVolumes } from './pod-disk.ts';
+import { isMemberDisk, markDisk, noteRestoreDuty, type RestoreDuty } from './pod-disk.ts';
 import { POD_FILES } from './pod-files.ts';
 import {
   firstStartOf,
@@ -24,7 +24,13 @@ import {
 } from './pod-peers.ts';
 import { presenceAt, showPresence } from './pod-probes.ts';
 import { type PodFolders, setUpPod } from './pod-setup.ts';
-import { isListed, podError, type PodSource, readPodSource } from './pod-source.ts';
+import {
+  archiveToRestore,
+  isListed,
+  podError,
+  type PodSource,
+  readPodSource,
+} from './pod-source.ts';
 
 const FOLDERS = { manifest: POD_FILES, config: CONFIG_DIRECTORY, state: STATE_DIRECTORY };
 
@@ -130,9 +136,8 @@ async function awaitFirstStart(source: PodSource, parts: PodParts): Promise<Node
     );
     const start = firstStartOf(source.machines, others, new Map(await Promise.all(probes)));
     if (start.kind !== 'wait') {
-      const volumes = await api.list('PersistentVolume', {});
-      const hasVolumes = volumes.some(({ spec }) => spec.csi?.driver === DRIVER);
-      noteVolumes(folders.state, hasVolumes);
+      const restores = start.kind === 'found' && archiveToRestore(source) !== null;
+      noteRestoreDuty(folders.state, restores ? await founderDutyOf(parts) : 'none');
       return start;
     }
     if (reason === null)
@@ -140,4 +145,10 @@ async function awaitFirstStart(source: PodSource, parts: PodParts): Promise<Node
     if (reason !== start.reason) scope.logger.info?.(`Waiting for a cluster: ${start.reason}`);
     reason = start.reason;
   }
+}
+
+/** If Kubernetes has volumes of quorlite, an archive without content is not the right one. */
+async function founderDutyOf({ api }: PodParts): Promise<RestoreDuty> {
+  const volumes = await api.list('PersistentVolume', {});
+  return volumes.some(({ spec }) => spec.csi?.driver === DRIVER) ? 'required' : 'optional';
 }

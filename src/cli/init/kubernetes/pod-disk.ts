@@ -7,8 +7,10 @@ import { syncName } from '../../../base/disk/durable.ts';
 import { INSTANCE_FILE } from './pod-files.ts';
 import { podError } from './pod-source.ts';
 
-/** It exists if Kubernetes had volumes of quorlite when this machine last started without data. */
-const HAD_VOLUMES = 'had-volumes';
+/** Whether a node is to fill a new cluster from an archive, and whether that must have content. */
+export type RestoreDuty = 'none' | 'optional' | 'required';
+
+const RESTORE_FILE = 'restore';
 
 /** Whether the disk has the data of a member of that cluster. */
 export function isMemberDisk(state: string, instance: string): boolean {
@@ -38,16 +40,16 @@ export function markDisk(state: string, instance: string): void {
   syncName(state);
 }
 
-/** Notes whether Kubernetes has volumes, so that an interrupted restore needs no API to know. */
-export function noteVolumes(state: string, hasVolumes: boolean): void {
-  const file = path.join(state, HAD_VOLUMES);
-  if (hasVolumes) writeNote(file, '');
-  else fs.rmSync(file, { force: true });
+/** Notes the duty of a node without data, so that it goes on after an interrupted restore. */
+export function noteRestoreDuty(state: string, duty: RestoreDuty): void {
+  writeNote(path.join(state, RESTORE_FILE), `${duty}\n`);
 }
 
-/** Returns what `noteVolumes` was last told. */
-export function hadVolumes(state: string): boolean {
-  return fs.existsSync(path.join(state, HAD_VOLUMES));
+/** Returns that duty. A disk of release 0.7 has none. */
+export function restoreDutyIn(state: string): RestoreDuty {
+  const file = path.join(state, RESTORE_FILE);
+  const text = fs.existsSync(file) ? fs.readFileSync(file, 'utf8').trim() : 'none';
+  return text === 'none' || text === 'optional' ? text : 'required';
 }
 
 function ownerOf(state: string): string {

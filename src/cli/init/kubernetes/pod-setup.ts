@@ -8,10 +8,16 @@ import { stringify } from 'smol-toml';
 
 import { formatAddress } from '../../../base/pure/address.ts';
 import { AUTHORITY_DAYS, certifyNode } from '../certificates.ts';
-import { hadVolumes } from './pod-disk.ts';
+import { type RestoreDuty, restoreDutyIn } from './pod-disk.ts';
 import { machineFileOf } from './pod-files.ts';
 import type { NodeStart, PodMachine } from './pod-peers.ts';
-import { isListed, podError, type PodSource, type TomlOptions } from './pod-source.ts';
+import {
+  archiveToRestore,
+  isListed,
+  podError,
+  type PodSource,
+  type TomlOptions,
+} from './pod-source.ts';
 
 /** The pod's folders: the manifest's files, the node's configuration, and the machine's disk. */
 export interface PodFolders {
@@ -52,7 +58,7 @@ export function setUpPod(plan: PodPlan, folders: PodFolders): void {
   for (const file of linked) link(file, file);
   if (isListed(source, machine)) link('node.pem', machineFileOf(machine.address, 'pem'));
   else write('node.pem', certifyPod(plan, fs.readFileSync(target('ca.crt'), 'utf8')));
-  const restoring = restoreOptionsOf(source.options, hadVolumes(folders.state));
+  const restoring = restoreOptionsOf(source, restoreDutyIn(folders.state));
   write('quorlite.toml', stringify({ ...restoring, ...nodeOptionsOf(plan) }));
   fs.writeFileSync(target('machine'), `${machine.name} of ${source.instance}\n`);
 }
@@ -71,13 +77,13 @@ function certifyPod({ machine: { address }, source }: PodPlan, ca: string): stri
 }
 
 /**
- * A new cluster restores its own archive, and a cluster with data ignores these options. If
- * Kubernetes has volumes, an archive without content is not the right one.
+ * A cluster with data ignores these options. Only founders get them: in a cluster without data,
+ * any other node would wait for a restore that its leader never begins.
  */
-function restoreOptionsOf(options: TomlOptions, hasVolumes: boolean): TomlOptions {
-  const from = options['restore-from'] ?? options['archive'];
-  if (from === undefined || 'auto-restore' in options) return {};
-  return { 'restore-from': from, 'restore-required': hasVolumes };
+function restoreOptionsOf(source: PodSource, duty: RestoreDuty): TomlOptions {
+  const from = archiveToRestore(source);
+  if (from === null || duty === 'none') return {};
+  return { 'restore-from': from, 'restore-required': duty === 'required' };
 }
 
 function nodeOptionsOf({ machine, source, start }: PodPlan): TomlOptions {

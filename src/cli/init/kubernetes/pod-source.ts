@@ -82,6 +82,12 @@ export function isListed({ machines }: PodSource, machine: { readonly address: s
   return machines.kind === 'listed' && machines.addresses.includes(machine.address);
 }
 
+/** Returns the URL from which founders fill their cluster, or null. */
+export function archiveToRestore({ options }: PodSource): string | null {
+  const url = options['restore-from'] ?? options['archive'];
+  return typeof url === 'string' && !('auto-restore' in options) ? url : null;
+}
+
 /** Returns the error for a pod that cannot start its node. */
 export function podError(reason: string): QuorliteError {
   return new QuorliteError('configuration', `Cannot set up the pod: ${reason}`);

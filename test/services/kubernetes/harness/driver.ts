@@ -29,8 +29,14 @@ export async function importDriverImage(kube: Kubernetes): Promise<string> {
   return name;
 }
 
-/** Writes the image to the file `archive`, and returns its new name. */
+/** Writes the image to the file `archive`, and returns its name. `DRIVER_IMAGE` saves the build. */
 export async function buildDriverImage(archive: string): Promise<string> {
+  const given = process.env['DRIVER_IMAGE'];
+  if (given !== undefined) {
+    fs.copyFileSync(given, archive);
+    const { stdout } = await promisify(execFile)('tar', ['-xOf', archive, 'index.json']);
+    return must(/"io.containerd.image.name":\s*"(.+?)"/.exec(stdout), () => stdout)[1];
+  }
   const name = `localhost/quorlite:test-${Date.now()}`;
   const build = `"$0" scripts/build-image.ts --fast --name ${name} ${process.arch}
     mv build/oci/quorlite-image-${process.arch}.tar "$1"`;
