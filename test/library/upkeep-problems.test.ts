@@ -1,16 +1,19 @@
 // Tier: long
 
+import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
+import { pathToFileURL } from 'node:url';
 
 import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { QuorliteError } from '../../src/base/pure/errors.ts';
 import { WatchedProblems } from '../../src/base/pure/problems/list.suite.ts';
 import type { ProblemKind } from '../../src/base/pure/problems/table.ts';
 import { CatalogTable } from '../../src/cluster/catalog/table.ts';
+import { Readiness } from '../../src/cluster/databases/readiness.ts';
 import { open } from '../../src/index.ts';
 import { until } from '../cluster/nodes.ts';
 
@@ -33,6 +36,7 @@ function setUp() {
   return {
     root,
     options,
+    problems,
     writePlan,
     expect,
     [Symbol.dispose]: () => fs.rmSync(root, { recursive: true }),
@@ -57,6 +61,19 @@ test('initial data with a table that cannot be used is reported', async () => {
   file.close();
   await using _db = await open({ ...site.options, autoRestore: site.writePlan({}) });
   await site.expect('restore-differs', /own/);
+});
+
+test('a leader that refuses requests for a restore reports no internal error', async (t) => {
+  using site = setUp();
+  const hold = t.mock.method(Readiness.prototype, 'hold');
+  fs.mkdirSync(join(site.root, 'archive'));
+  const archive = pathToFileURL(join(site.root, 'archive')).href;
+  await using db = await open({ ...site.options, archive, restoreFrom: archive });
+  await db.execute('CREATE TABLE t (x)');
+  const [call] = hold.mock.calls;
+  const release = (call.this as Readiness).hold(call.arguments[0]);
+  assert.equal(site.problems.of('internal-error'), '');
+  release();
 });
 
 test('a failing checkpoint is a problem until one succeeds', async (t) => {

@@ -51,7 +51,9 @@ function* memberProblemsOf(
   yield* chainProblemsOf(report);
   for (const volume of volumes) yield* holderProblemsOf(volume);
   // Only the leader of the catalog knows the sizes of databases, and the free space of all nodes.
-  if (member.node.isLeader) yield* placementProblemsOf(databases.placement.ownReport());
+  // During a restore, it refuses that report.
+  if (member.node.isLeader && !databases.readiness.isHeld)
+    yield* placementProblemsOf(databases.placement.ownReport());
 }
 
 function* connectionProblemsOf({ node }: Parts): Generator<ProblemReport> {
