@@ -140,12 +140,13 @@ async function create(request: InitRequest): Promise<readonly string[]> {
     ...inFolders(installedOf(record, machines), (one) => setUpFiles(record, one, how)),
   };
   writeFolder(dir, files, record);
+  const where = isKubernetes ? '' : ', and off the machines';
   return [
     ...applyInstruction(dir, record),
     ...(request.helm ? installInstruction() : []),
     ...instructions(dir, installedOf(record, machines)),
     checkInstruction(dir),
-    `Keep ${shownPath(dir)} safe, and off the machines: it has the CA's key and the passwords.`,
+    `Keep ${shownPath(dir)} safe${where}: it has the CA's key and the passwords.`,
     ...newKeyNote(bare, record, dir),
     ...shapeWarning(record),
     ...(layout.application !== null && layout.appUser === null ? [SHARED_USER] : []),

@@ -50,7 +50,8 @@ export const CONTAINER_PROBLEMS: Readonly<Record<ContainerKind, ProblemDefinitio
   'csi-api': {
     ...DRIVER,
     title: "The CSI driver cannot use Kubernetes' API",
-    remedy: "Check Kubernetes' API server. If a right is missing, apply quorlite's manifest again",
+    remedy:
+      "Check Kubernetes' API server. If a right is missing, apply the chart or manifest again",
     ends: { by: 'cause', when: 'its requests succeed' },
   },
   'csi-cgroup': {
@@ -64,7 +65,7 @@ export const CONTAINER_PROBLEMS: Readonly<Record<ContainerKind, ProblemDefinitio
   'csi-setup': {
     ...DRIVER,
     title: 'The CSI driver lacks a service account, or finds no machine with its id',
-    remedy: 'Run the node with the manifest of quorlite init --kubernetes',
+    remedy: 'Run the node with the Helm chart, or the manifest of quorlite init --kubernetes',
     ends: { by: 'cause', when: 'the node has both' },
   },
   'csi-unfit': {
