@@ -35,7 +35,7 @@ export async function buildDriverImage(archive: string): Promise<string> {
   if (given !== undefined) {
     fs.copyFileSync(given, archive);
     const { stdout } = await promisify(execFile)('tar', ['-xOf', archive, 'index.json']);
-    return must(/"io.containerd.image.name":\s*"(.+?)"/.exec(stdout), () => stdout)[1];
+    return must(/"io.containerd.image.name":\s*"(.+?)"/.exec(stdout)?.[1], () => stdout);
   }
   const name = `localhost/quorlite:test-${Date.now()}`;
   const build = `"$0" scripts/build-image.ts --fast --name ${name} ${process.arch}
