@@ -2,6 +2,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 
 import { messageOf } from '../../../base/pure/errors.ts';
+import { Undo } from '../../../base/pure/undo.ts';
 import { Scope } from '../../../base/system/scope.ts';
 import { SYSTEM_CLOCK } from '../../../base/system/system.ts';
 import { within } from '../../../base/system/waiting.ts';
@@ -126,7 +127,7 @@ async function nodesIfAvailable({ api, scope }: PodParts): Promise<readonly Kube
 async function awaitFirstStart(source: PodSource, parts: PodParts): Promise<NodeStart> {
   const { machine, folders, api, scope } = parts;
   const ca = fs.readFileSync(path.join(folders.manifest, 'ca.crt'), 'utf8');
-  await using held = new AsyncDisposableStack();
+  await using held = new Undo();
   let reason: string | null = null;
   for (; ; await scope.sleep(LOOK_MS)) {
     scope.signal.throwIfAborted();
