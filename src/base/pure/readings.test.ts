@@ -32,6 +32,13 @@ test('placeStamp() leaves open a time at which the clock may have been wrong', (
   assert.equal(placer([BEFORE, [0, 100], CORRECTED])(0.05, 600.1), 'unknown');
 });
 
+test('placeStamp() does not take a clock that was ahead for the correction of one behind', () => {
+  for (const ahead of [0.01, 50]) {
+    const place = placer([BEFORE, [0, 0.1], [5000, 5000 + ahead], [600.1 + ahead, 999]]);
+    assert.equal(place(0.01, 600.05), 'unknown');
+  }
+});
+
 test('placeStamp() tells by its neighbors when a stamp of a repeated time was made', () => {
   const place = placer([BEFORE, [540, 550], CORRECTED]);
   assert.equal(place(545, 590, { previousMs: 530 * MINUTE_MS }), 'unknown');

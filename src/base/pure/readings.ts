@@ -188,8 +188,14 @@ function runsOfTime(spans: readonly Span[], timeMs: number): number[] {
 function isJustAfter(spans: readonly Span[], span: Span, timeMs: number): boolean {
   if (timeMs > span.toMs + SLACK_MS) return false;
   let behindMs = 0;
-  for (const { fromMs, toMs } of spans.slice(spans.indexOf(span) + 1)) {
-    if (fromMs > timeMs) return behindMs > 0 && timeMs + behindMs + ABSORBED_MS < fromMs;
+  const following = spans.slice(spans.indexOf(span) + 1);
+  for (const [at, { fromMs, toMs }] of following.entries()) {
+    if (fromMs > timeMs) {
+      const wasAhead = following
+        .slice(at + 1)
+        .some((later) => timeMs < later.toMs && later.fromMs < fromMs);
+      return !wasAhead && behindMs > 0 && timeMs + behindMs + ABSORBED_MS < fromMs;
+    }
     if (toMs > span.toMs) return false;
     behindMs += toMs - fromMs;
   }
