@@ -44,14 +44,14 @@ export function watchCatalogViews(world: World): () => void {
     const before = tracked.get(table);
     const rows = await Promise.all(Object.values(QUERIES).map((sql) => table.select(sql)));
     const tables = Object.fromEntries(Object.keys(QUERIES).map((name, at) => [name, rows[at]]));
-    if (table.index !== index || tables['touched']?.length !== 1) return;
+    if (table.changedIndex !== index || tables['touched']?.length !== 1) return;
     tracked.set(table, catalog);
     world.count('catalog views compared');
     world.violate('catalog', differenceOf(catalog, catalogOf(tables)));
     if (before !== undefined) world.violate('catalog', wasteOf(catalog, before));
   };
   CatalogTable.prototype.read = async function (this: CatalogTable): Promise<Catalog> {
-    const { index } = this;
+    const index = this.changedIndex;
     const catalog = await read.call(this);
     // A node that fails meanwhile has no view to compare.
     if (!seen.has(catalog)) check(this, catalog, index).catch(() => {});

@@ -54,9 +54,14 @@ export class CatalogTable {
     return this.#catalog.status().appliedIndex;
   }
 
+  /** The index of the state that a read sees now. A snapshot raises it before `index`. */
+  get changedIndex(): number {
+    return this.#catalog.status().changedIndex;
+  }
+
   /** Reads the local copy of the catalog, if it has changed. One call may run at a time. */
   async read(): Promise<Catalog> {
-    const { changedIndex: index } = this.#catalog.status();
+    const index = this.changedIndex;
     if (this.#newest?.index !== index) this.#newest = { index, catalog: await this.#reader.read() };
     return this.#newest.catalog;
   }
