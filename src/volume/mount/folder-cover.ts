@@ -95,6 +95,8 @@ export class FolderCover {
 
   async #changeMode(change: (mode: number) => number): Promise<void> {
     using folder = pinPath(this.#path);
+    // The volume may have been mounted during this turn, and its root would keep the new mode.
+    if (isMounted(this.#path)) return;
     const { mode } = await fs.promises.stat(folder.path);
     if (change(mode) === mode) return;
     await fs.promises
