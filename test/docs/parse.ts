@@ -15,7 +15,7 @@ export function commandsOf(script: string): readonly (readonly string[])[] {
   execFileSync('bash', ['-n'], { input: script });
   const commands = script
     .replaceAll('\\\n', ' ')
-    .matchAll(/(?<!-\w|generic)(?:^| )quorlite ([a-z][^\n#&|<>]*)/gm);
+    .matchAll(/(?<!-\w|generic|helm \w+)(?:^| )quorlite ([a-z][^\n#&|<>]*)/gm);
   return [...commands].map(([, line = '']) =>
     [...line.matchAll(/'(.*?)'|"(.*?)"|\S+/g)].map((word) => word[1] ?? word[2] ?? word[0]),
   );
