@@ -4,7 +4,7 @@ import { readPemFile } from '../base/system/settings-file.ts';
 import type { TlsOptions } from '../sdk/remote/credentials.ts';
 import type { HttpPort } from '../sdk/remote/http-port.ts';
 import { portTo } from '../sdk/remote/port-to.ts';
-import { installedDirectory, SERVICE } from './machine/installed.ts';
+import { findMachine, installedDirectory, SERVICE } from './machine/installed.ts';
 import type { AccessOptions } from './options/access.ts';
 import { askPassword } from './password.ts';
 
@@ -135,6 +135,7 @@ function adviceIfRefused(): string {
       'start the node or `quorlite dev`, give the URL of a running node, ' +
       'or load the client.env of `quorlite init`'
     );
+  if (findMachine()?.isPod === true) return "for this pod's node, see kubectl logs";
   return process.getuid?.() === 0
     ? `for this machine's node, see systemctl status ${SERVICE}`
     : "for this machine's node, run the command as root, or give --url and a login";

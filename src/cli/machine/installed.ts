@@ -38,6 +38,8 @@ export interface InstalledMachine {
   readonly directory: string;
   readonly configFile: string;
   readonly data: string;
+  /** Whether the node is a pod of the Helm chart or of the manifest. A pod has no systemd. */
+  readonly isPod: boolean;
   /** The node's user. */
   readonly owner: { readonly uid: number; readonly gid: number };
   /** What the unit reads from `/etc/default/quorlite`. Empty if this user cannot read that. */
@@ -83,6 +85,7 @@ export function findMachine(): InstalledMachine | null {
     directory,
     configFile,
     data: path.resolve(data),
+    isPod: setting('csi') === 'true',
     owner: { uid, gid },
     variables,
     setting,

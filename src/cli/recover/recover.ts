@@ -30,10 +30,12 @@ type Options = RecoverOptions & AccessOptions;
  */
 export async function recover(given: RecoverOptions): Promise<number> {
   const machine = machineAt(given.data);
-  if (machine === null) return await recoverStopped({ ...given, url: null }, false);
+  if (machine === null) return await recoverStopped({ ...given, url: null }, null);
   const options = optionsOn(machine, given);
   const work = (): Promise<number> =>
-    isRootFor(machine) ? runAsOwner(machine, process.argv.slice(2)) : recoverStopped(options, true);
+    isRootFor(machine)
+      ? runAsOwner(machine, process.argv.slice(2))
+      : recoverStopped(options, machine);
   // A clone must get its own addresses before it starts.
   if (process.getuid?.() !== 0 || given.separate || serviceState() === null) return await work();
   await refuseIfWorking(options);
@@ -68,13 +70,13 @@ async function refuseIfWorking(options: Options): Promise<void> {
   if (living !== null) throw refusal(living);
 }
 
-async function recoverStopped(options: Options, isInstalled: boolean): Promise<number> {
+async function recoverStopped(options: Options, machine: InstalledMachine | null): Promise<number> {
   const { data, json, yes, dryRun, separate } = options;
   const purpose = separate ? 'separate' : 'replace';
   using _owner = keepOwner(data);
   const survivor = await openSurvivor(data, createLogger({ level: 'warn', format: 'auto' }));
   try {
-    const found = await examine(survivor, options, isInstalled);
+    const found = await examine(survivor, options, machine !== null);
     const { decision } = found;
     if (!json) process.stdout.write(describe(found, purpose));
     if (survivor.isClone && !separate) process.stderr.write(IS_CLONE);
@@ -83,7 +85,7 @@ async function recoverStopped(options: Options, isInstalled: boolean): Promise<n
     const isWanted = !onlyShows && (yes || (await confirm('Create the new cluster?')));
     if (decision.kind === 'recover') usePlan(survivor, found.planned, decision.archive);
     const cluster = isWanted ? await survivor.makeCluster(purpose) : null;
-    const outcome = { cluster, purpose, isInstalled } as const;
+    const outcome = { cluster, purpose, machine } as const;
     process.stdout.write(json ? toJson(found, cluster) : nextSteps(found, outcome));
     return 0;
   } finally {

@@ -12,6 +12,7 @@ import {
 import { linesOf, type PlanLine } from '../../node/recovery/plan-lines.ts';
 import type { Planned } from '../../node/recovery/plan.ts';
 import type { RecoveryPurpose } from '../../replication/host/recover.ts';
+import { type InstalledMachine, STATE_DIRECTORY } from '../machine/installed.ts';
 import { columnLines } from '../output.ts';
 import { visible } from '../shell/cell.ts';
 import type { ArchiveCheck } from './archive-check.ts';
@@ -31,8 +32,12 @@ export type Found = Pick<
 interface Outcome {
   readonly cluster: ClusterId | null;
   readonly purpose: RecoveryPurpose;
-  readonly isInstalled: boolean;
+  readonly machine: Pick<InstalledMachine, 'isPod'> | null;
 }
+
+const NEXT_IN_POD =
+  `To start it, delete ${STATE_DIRECTORY}/paused. ` +
+  'Then replace the lost machines, as quorlite help kubernetes.md says.';
 
 const CHANGES = { writes: 'writes', drop: 'its drop', name: 'its name', users: 'changes' };
 
@@ -85,7 +90,7 @@ The new cluster is node ${id} alone.${others === '' ? '' : fate}
 }
 
 /** Says what has happened, and what the operator does next. */
-export function nextSteps(found: Found, { cluster, purpose, isInstalled }: Outcome): string {
+export function nextSteps(found: Found, { cluster, purpose, machine }: Outcome): string {
   const { id, members, own, decision } = found;
   if (decision.kind === 'refuse') return `A recovery would be refused: ${decision.text}.\n`;
   if (cluster === null) return 'Nothing was changed. Use --yes to create the new cluster.\n';
@@ -94,7 +99,8 @@ export function nextSteps(found: Found, { cluster, purpose, isInstalled }: Outco
   if (purpose === 'separate') return `${done} Start it with its own addresses. ${join}\n`;
   if (own.isWitness) return `${done} Start it without the role witness. ${join}\n`;
   const archive = decision.archive === 'required' ? ', with its --archive' : '';
-  if (!isInstalled) return `${done} Start it as before${archive}. ${join}\n`;
+  if (machine === null) return `${done} Start it as before${archive}. ${join}\n`;
+  if (machine.isPod) return `${done}\n${NEXT_IN_POD}\n`;
   const lost = members.filter((member) => member !== id);
   const flags = [...lost.map((one) => `--forget ${one}`), '--add ADDRESS...'].join(' ');
   return `${done}\nTo add machines, run where you have quorlite-cluster: quorlite init ${flags}\n`;

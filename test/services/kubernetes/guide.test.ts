@@ -151,7 +151,9 @@ async function replaceMachines(story: GuideStory): Promise<void> {
 async function recover(story: GuideStory): Promise<void> {
   await archived(story, 'before-recovery');
   await story.kube.control('wipe', 'm2', 'm3', 'm4');
-  await story.guide.run('quorlite recover', { 'quorlite recover': 'quorlite recover --yes' });
+  const confirmed = { 'quorlite recover': 'quorlite recover --yes' };
+  const output = await story.guide.run('quorlite recover', confirmed);
+  assert.match(output, /To start it, delete \/var\/lib\/quorlite\/paused/);
 }
 
 async function loseKubernetes(story: GuideStory): Promise<void> {

@@ -11,6 +11,7 @@ import { Scope } from '../../../base/system/scope.ts';
 import { SYSTEM_CLOCK } from '../../../base/system/system.ts';
 import { KubernetesError } from '../../../volume/kubernetes/api/port.ts';
 import { DRIVER, EXCLUDED_LABEL } from '../../../volume/kubernetes/names.ts';
+import { findMachine } from '../../machine/installed.ts';
 import { type PodParts, preparePod } from './init-pod.ts';
 import { CHART_FILE, type ChartSettings, STORAGE_LABEL } from './pod-files.ts';
 import type { PodFolders } from './pod-setup.ts';
@@ -210,4 +211,12 @@ test("a pod refuses the chart's options that cannot work", async (t) => {
     [{ functions: '/opt/f.js' }, /cannot see the file/],
   ] as const)
     assert.throws(() => readPodSource(podOf(secret, chartFileOf({ options })).manifest), message);
+});
+
+test('commands know that they run in a pod, where advice on systemd would not help', async (t) => {
+  const { init, podOf } = setUp(t);
+  const folders = podOf(await init('--helm'), chartFileOf({}));
+  await start(folders, 'm1 127.0.0.1', { machines: { m1: ['127.0.0.1', LABELLED] } });
+  t.mock.property(process, 'env', { QUORLITE_MACHINE: folders.config });
+  assert.equal(findMachine()?.isPod, true);
 });
