@@ -49,6 +49,46 @@ test('init --helm writes only a Secret, and a later run changes only what was as
   assert(before.includes(key));
 });
 
+test("the record of the chart's cluster has the format that later releases must read", async (t) => {
+  const { dir, init } = setUp(t);
+  await init('--helm');
+  const text = fs.readFileSync(join(dir, 'cluster.json'), 'utf8');
+  const masked = text.replaceAll(/[\da-f]{16,}|\$scrypt[^"]+|-----BEGIN[^"]+/g, 'RANDOM');
+  assert.deepEqual(JSON.parse(masked), {
+    format: 4,
+    name: 'quorlite-RANDOM',
+    layout: {
+      httpPort: 4001,
+      peerPort: 4002,
+      names: [],
+      user: 'quorlite',
+      appUser: null,
+      hasContainers: false,
+      application: null,
+    },
+    options: { 'archive-key': 'RANDOM' },
+    keepsArchive: true,
+    variables: {},
+    appEnv: null,
+    machines: [],
+    idsUsed: 0,
+    secrets: ['RANDOM'],
+    ca: 'RANDOM',
+    users: [
+      { username: 'admin', password: 'RANDOM', perms: ['all'] },
+      { username: 'prometheus', password: 'RANDOM', perms: ['status'] },
+      { username: '*', perms: ['ready'] },
+    ],
+    kubernetes: {
+      instance: 'quorlite-RANDOM',
+      image: `localhost/quorlite:${VERSION}`,
+      kubeletDir: '/var/lib/kubelet',
+      start: { isFounder: true },
+      certificates: {},
+    },
+  });
+});
+
 test('client.env asks Kubernetes for the addresses of the pods', async (t) => {
   if (process.platform === 'win32') return t.skip('it needs a POSIX shell');
   const { dir, init } = setUp(t);
