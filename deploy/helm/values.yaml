@@ -29,7 +29,7 @@ options: {}
 # Request half of the option `memory`, which is 1GiB. Set no limit on memory: a killed node takes
 # its applications with it.
 resources:
-  requests: { cpu: 250m, memory: 512Mi }
+  requests: { cpu: 500m, memory: 512Mi }
 
 # A class for each durability. The parameters are default settings of volumes, such as `cache`.
 # Kubernetes refuses a change to the policy or the parameters of an existing class.

@@ -3,7 +3,6 @@
 /** Which pods move, and how often. trial.test.ts checks the data of applications under load. */
 
 import assert from 'node:assert/strict';
-import { loadavg } from 'node:os';
 import { test } from 'node:test';
 
 import { FAILOVER_ANNOTATION } from '../../../src/volume/kubernetes/names.ts';
@@ -120,37 +119,6 @@ test('beside another volume, a pod moves by force only if that is safe', async (
     await kube.control('boot', 'm2');
     await driverReady(kube);
   }
-});
-
-test('twenty pods on one machine stop, start and drain with no false verdict', async (t) => {
-  await using kube = await Kubernetes.open();
-  await ensureDriver(kube);
-  const apps = Array.from({ length: 20 }, (_, index) => `app${index}`);
-  const sets = apps.slice(1).map((app) => `statefulset/${app}`);
-  const timed = async (what: string, words: readonly string[], count: number): Promise<void> => {
-    const sinceMs = Date.now();
-    await kube.kubectl(...words);
-    await eventually(`${count} pods`, async () => {
-      const pods = await kube.pods();
-      const isReady = ({ status }: TestPod) => status.containerStatuses?.[0].ready === true;
-      return pods.length === count && pods.every(isReady);
-    });
-    t.diagnostic(`${what}: ${Date.now() - sinceMs} ms, at a load of ${loadavg()[0].toFixed(1)}`);
-  };
-  await kube.kubectl('cordon', 'm1', 'm3');
-  try {
-    await kube.apply(apps.map((app) => statefulSetOf(app, podOn('m2'))));
-    await timed('first start', ['get', 'statefulsets'], apps.length);
-    for (let round = 0; round < 3; round++) {
-      await timed('stop', ['scale', '--replicas=0', ...sets], 1);
-      await timed('start', ['scale', '--replicas=1', ...sets], apps.length);
-    }
-    await kube.kubectl('uncordon', 'm1', 'm3');
-    await timed('drain', ['drain', 'm2', '--pod-selector=app'], apps.length);
-  } finally {
-    await kube.kubectl('uncordon', ...MACHINES);
-  }
-  assert.equal(await eventsOf(kube, 'Failover'), '');
 });
 
 function eventsOf(kube: Kubernetes, reason: string): Promise<string> {

@@ -50,7 +50,7 @@ export function daemonSetOf(settings: PodSettings): string {
     imagePullSecrets: '',
     variables: variables.join('\n'),
     httpPort: String(settings.httpPort),
-    resources: `{ requests: { cpu: 250m, memory: ${memoryRequestOf(settings.memoryBytes)} } }`,
+    resources: `{ requests: { cpu: 500m, memory: ${memoryRequestOf(settings.memoryBytes)} } }`,
     dataDir: STATE_DIRECTORY,
     kubeletDir: yamlString(settings.kubeletDir),
     archiveMounts: mounts.join('\n'),

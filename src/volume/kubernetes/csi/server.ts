@@ -4,6 +4,7 @@ import type { NodeId } from '../../../base/pure/ids.ts';
 import type { Scope } from '../../../base/system/scope.ts';
 import { EngineFolders } from '../../attach/engine-folders.ts';
 import type { LocalMounts } from '../../attach/local-mounts.ts';
+import { machineCores } from '../../attach/machine-cores.ts';
 import { findMountSetup, mayBind } from '../../mount/mount-setup.ts';
 import { type ClusterVolumes, controllerService } from './controller-service.ts';
 import { IDENTITY_SERVICE } from './identity-service.ts';
@@ -48,6 +49,7 @@ export async function startCsiServer(host: CsiHost): Promise<CsiServer> {
   const request = { caller: process.pid, wait: true, hasOwnHostName: true };
   const targets = new Targets({
     scope,
+    cores: machineCores(),
     folders: targetFoldersIn(kubelet.pods),
     acquire: (volume, wait) => folders.acquire(volume, { ...request, ...wait }),
   });

@@ -75,6 +75,7 @@ class World {
     const { clock, binds } = this;
     return new Targets({
       scope: new Scope({ clock, logger: silentLogger }),
+      cores: { count: 2, busyMs: () => clock.now() },
       acquire: (volume, wait) => this.#acquire(volume, wait),
       folders: {
         mounted: () => {
@@ -195,6 +196,20 @@ test('publish() leaves no bind if the tenure ends during it', async () => {
   await world.run(2);
   assert.match(String(world.answers.get('p/a')), /no majority/);
   assert.equal(world.binds.size, 0);
+});
+
+test('unpublish() removes one target at a time on a machine with two busy cores', async () => {
+  const world = new World();
+  const names = ['p/a', 'p/b', 'p/c'];
+  for (const name of names) world.publish(name);
+  await world.run(WAIT_STEPS);
+  for (const name of names) world.unpublish(name);
+  const remaining = [world.binds.size];
+  for (const _ of names) {
+    await world.run(1);
+    remaining.push(world.binds.size);
+  }
+  assert.deepEqual(remaining, [3, 2, 1, 0]);
 });
 
 test('Targets gives no pod a bare folder, and leaks nothing, in any order of events', async () => {

@@ -6,6 +6,7 @@
  *   kubelet restarts containers without asking, and they would start on a bare or a new folder.
  * - A target that waits fails with a code that is not final, so kubelet will unpublish it.
  * - A pod gets its volumes in the order of their names, so two pods do not wait for each other.
+ * - Targets are removed in turns. Many unmounts at once starve the node, which then counts as dead.
  */
 
 import { messageOf } from '../../../base/pure/errors.ts';
@@ -16,6 +17,7 @@ import { within } from '../../../base/system/waiting.ts';
 import { podOfTarget } from '../../../process/kubelet-paths.ts';
 import type { EngineMountUse } from '../../attach/engine-folders.ts';
 import { MOUNT_USES_MAX } from '../../attach/protocol.ts';
+import { type MachineCores, StartTurns } from '../../service/tenures/start-turns.ts';
 import { CsiError } from './errors.ts';
 import type { PodTarget, PodTargets } from './pod-targets.ts';
 import { Preparation, type PreparationWait } from './preparation.ts';
@@ -25,6 +27,7 @@ import type { TargetFolders } from './target-folders.ts';
 /** What `Targets` works with. */
 export interface TargetPorts {
   readonly scope: Scope;
+  readonly cores: MachineCores;
   readonly folders: TargetFolders;
   /** Waits for the volume's holder, and mounts the volume. */
   readonly acquire: (volume: string, wait: PreparationWait) => Promise<EngineMountUse>;
@@ -58,9 +61,11 @@ export class Targets implements PodTargets {
   readonly #listeners: (() => void)[] = [];
   readonly #turnsByPath = new SerialByKey<string>();
   readonly #groupChangesByVolume = new SerialByKey<string>();
+  readonly #removals: StartTurns;
 
   constructor(ports: TargetPorts) {
     this.#ports = ports;
+    this.#removals = new StartTurns(ports.scope, ports.cores);
     const reason = 'quorlite has restarted on this machine';
     for (const [path, volume] of ports.folders.mounted())
       this.#set({ path, volume, state: 'dead', reason });
@@ -120,21 +125,26 @@ export class Targets implements PodTargets {
       if (target.path === path && target.volume === volume)
         withdraw(target, 'kubelet no longer wants the volume');
     await this.#turnsByPath.run(path, async () => {
-      const target = this.#targets.get(path);
-      if (target !== undefined && target.volume !== volume) return;
-      this.#delete(path);
-      try {
-        await this.#ports.folders.remove(path);
-      } catch (error) {
-        this.#set({ path, volume, state: 'dead', reason: messageOf(error) });
-        throw error;
-      } finally {
-        if (target !== undefined && target.state !== 'dead') {
-          target.preparation.scope.stop();
-          await target.preparation.released;
-        }
-      }
+      const endTurn = await this.#removals.take(this.#ports.scope.signal);
+      await this.#remove({ path, volume }).finally(endTurn);
     });
+  }
+
+  async #remove({ path, volume }: TargetPlace): Promise<void> {
+    const target = this.#targets.get(path);
+    if (target !== undefined && target.volume !== volume) return;
+    this.#delete(path);
+    try {
+      await this.#ports.folders.remove(path);
+    } catch (error) {
+      this.#set({ path, volume, state: 'dead', reason: messageOf(error) });
+      throw error;
+    } finally {
+      if (target !== undefined && target.state !== 'dead') {
+        target.preparation.scope.stop();
+        await target.preparation.released;
+      }
+    }
   }
 
   get #active(): ActiveTarget[] {

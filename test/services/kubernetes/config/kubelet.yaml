@@ -3,8 +3,6 @@ kind: KubeletConfiguration
 
 # kubelet runs in a user namespace, and may change nothing on the computer.
 featureGates: { KubeletInUserNamespace: true }
-cgroupsPerQOS: false
-enforceNodeAllocatable: []
 oomScoreAdj: 0
 failSwapOn: false
 makeIPTablesUtilChains: false

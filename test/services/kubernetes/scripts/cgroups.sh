@@ -14,8 +14,8 @@ own_cgroup_folders() {
   done
 }
 
-# Moves this shell to the new cgroup $1 below its present one, and unmounts the outer cgroups.
-enter_cgroup() {
+# Moves this shell to the new cgroup $1 below its present one.
+join_cgroup() {
   local parent
   for parent in $(own_cgroup_folders); do
     mkdir -p "$parent/$1"
@@ -25,6 +25,11 @@ enter_cgroup() {
     fi
     echo $$ >"$parent/$1/cgroup.procs"
   done
+}
+
+# The same, and unmounts the outer cgroups.
+enter_cgroup() {
+  join_cgroup "$1"
   umount --recursive /sys/fs/cgroup
 }
 
