@@ -16,7 +16,11 @@ import { PodWorkload } from '../test/services/kubernetes/trial/workload.ts';
 import { describeMachine, formatMachine } from './machine.ts';
 import { median } from './statistics.ts';
 
-const CLIENT = { actions: ['row'], pace: { pauseMs: 200, patienceMs: 100 } };
+const CLIENT = {
+  storageClass: 'quorlite',
+  actions: ['row'],
+  pace: { pauseMs: 200, patienceMs: 100 },
+};
 
 /** The time for which the cluster rests before each event. */
 const REST_MS = 10_000;

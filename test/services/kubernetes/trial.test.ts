@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { GITEA, POCKETBASE } from '../containers/images.ts';
-import { ensureDriver } from './harness/driver.ts';
+import { ensureDriver, quorlite } from './harness/driver.ts';
 import { Kubernetes } from './harness/kubernetes.ts';
 import { TRIAL_STEPS } from './trial/steps.ts';
 import { KubernetesTrial } from './trial/trial.ts';
@@ -27,27 +27,45 @@ const STEPS = process.env.STEPS?.split(',') ?? [
   'crash-leader',
 ];
 
-test('Gitea and PocketBase lose no write, and no other pod is deleted', async (context) => {
-  const known = Object.keys(TRIAL_STEPS);
-  for (const step of STEPS) assert.ok(known.includes(step), `The steps are ${known.join()}`);
-  await using kube = await Kubernetes.open();
-  await ensureDriver(kube);
-  using gitea = await PodWorkload.start(kube, {
-    application: GITEA,
-    kind: 'StatefulSet',
-    actions: ['row', 'upload'],
-    pace: { pauseMs: 1000, patienceMs: 3000 },
+const CLASSES = [
+  { durability: 'strict', storageClass: 'quorlite' },
+  { durability: 'fsync', storageClass: 'quorlite-fsync' },
+] as const;
+
+for (const { durability, storageClass } of CLASSES)
+  test(`with ${durability}, no promised write is lost, and no other pod is deleted`, async (t) => {
+    const known = Object.keys(TRIAL_STEPS);
+    for (const step of STEPS) assert.ok(known.includes(step), `The steps are ${known.join()}`);
+    await using kube = await Kubernetes.open();
+    await ensureDriver(kube);
+    using gitea = await PodWorkload.start(kube, {
+      application: GITEA,
+      kind: 'StatefulSet',
+      storageClass,
+      actions: ['row', 'upload'],
+      pace: { pauseMs: 1000, patienceMs: 3000 },
+    });
+    using pocketbase = await PodWorkload.start(kube, {
+      application: POCKETBASE,
+      kind: 'Deployment',
+      storageClass,
+      actions: ['row', 'upload'],
+      pace: { pauseMs: 300, patienceMs: 3000 },
+    });
+    const workloads = [gitea, pocketbase];
+    for (const { claim } of workloads) {
+      const status = await quorlite(
+        kube,
+        'volume',
+        'status',
+        `${kube.namespace}/${claim}`,
+        '--json',
+      );
+      assert.equal(JSON.parse(status).durability, durability);
+    }
+    const trial = new KubernetesTrial(kube, workloads, durability);
+    await trial.prepare();
+    for (const [at, step] of STEPS.entries())
+      await t.test(step, () => trial.step(step, workloads[at % workloads.length]));
+    await trial.finish();
   });
-  using pocketbase = await PodWorkload.start(kube, {
-    application: POCKETBASE,
-    kind: 'Deployment',
-    actions: ['row', 'upload'],
-    pace: { pauseMs: 300, patienceMs: 3000 },
-  });
-  const workloads = [gitea, pocketbase];
-  const trial = new KubernetesTrial(kube, workloads);
-  await trial.prepare();
-  for (const [at, step] of STEPS.entries())
-    await context.test(step, () => trial.step(step, workloads[at % workloads.length]));
-  await trial.finish();
-});

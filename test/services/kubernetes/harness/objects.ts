@@ -22,12 +22,12 @@ export function deploymentOf(name: string, pod: object, annotations: object = {}
 }
 
 /** A StatefulSet of one pod, which has the label `app=NAME` and the volume `data`. */
-export function statefulSetOf(name: string, pod: object): object {
+export function statefulSetOf(name: string, pod: object, storageClassName?: string): object {
   const labels = { app: name };
   const spec = {
     selector: { matchLabels: labels },
     template: { metadata: { labels }, spec: pod },
-    volumeClaimTemplates: [claimOf('data')],
+    volumeClaimTemplates: [claimOf('data', storageClassName)],
   };
   return { apiVersion: 'apps/v1', kind: 'StatefulSet', metadata: { name }, spec };
 }

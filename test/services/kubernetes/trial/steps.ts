@@ -33,20 +33,22 @@ export interface UndonePeriod {
 export interface TrialStep {
   readonly inflict: (scene: TrialScene) => Promise<void>;
   readonly place?: (kube: Kubernetes) => Promise<string>;
+  /** Whether a mount ends without notice, which may lose what the durability has not awaited. */
+  readonly isSudden?: true;
 }
 
 /** The steps by their names in `STEPS`. */
 export const TRIAL_STEPS: Readonly<Record<string, TrialStep>> = {
-  crash: { inflict: crash },
-  'crash-leader': { inflict: crash, place: leaderOf },
-  cut: { inflict: cut },
-  'cut-leader': { inflict: cut, place: leaderOf },
+  crash: { inflict: crash, isSudden: true },
+  'crash-leader': { inflict: crash, place: leaderOf, isSudden: true },
+  cut: { inflict: cut, isSudden: true },
+  'cut-leader': { inflict: cut, place: leaderOf, isSudden: true },
   drain: { inflict: drain },
-  kill: { inflict: killDriver },
+  kill: { inflict: killDriver, isSudden: true },
   rollout: { inflict: rollOut },
   api: { inflict: stopApi },
-  'crash-without-api': { inflict: crashWithoutApi },
-  reboot: { inflict: reboot },
+  'crash-without-api': { inflict: crashWithoutApi, isSudden: true },
+  reboot: { inflict: reboot, isSudden: true },
   restore: { inflict: restore },
 };
 

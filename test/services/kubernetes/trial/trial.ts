@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import { join } from 'node:path';
 
 import { NAMESPACE } from '../../../../src/cli/init/kubernetes/daemon-set.ts';
-import { checkOneWriter, checkRecords } from '../../containers/writers.ts';
+import { checkOneWriter, checkRecords, type ProbeWrite } from '../../containers/writers.ts';
 import { driverReady, leaderOf } from '../harness/driver.ts';
 import type { Kubernetes } from '../harness/kubernetes.ts';
 import { livingBystanders, podsTouchedByDriver, startBystanders } from './bystanders.ts';
@@ -23,23 +23,33 @@ const EXPECTED_ERRORS = [
   /on this machine: this node has not caught up/,
 ];
 
+type Durability = 'strict' | 'fsync';
+
 interface TimedWrite {
   readonly beganMs: number;
   readonly endedMs: number;
+}
+
+interface WorkloadPeriod extends UndonePeriod {
+  readonly victim: PodWorkload;
 }
 
 /** Checks the promises after each fault. Call `prepare`, then `step` for each, then `finish`. */
 export class KubernetesTrial {
   readonly #kube: Kubernetes;
   readonly #workloads: readonly PodWorkload[];
-  readonly #undone: (UndonePeriod & { readonly victim: PodWorkload })[] = [];
+  readonly #durability: Durability;
+  readonly #undone: WorkloadPeriod[] = [];
+  /** With `fsync`, the times after the last sync of a mount that has ended without notice. */
+  readonly #unsynced: WorkloadPeriod[] = [];
   readonly #beganAt = new Date().toISOString();
   /** Collected after each step, because kubelet deletes the log of a replaced pod. */
   readonly #errors = new Set<string>();
   #bystanders: readonly string[] = [];
 
-  constructor(kube: Kubernetes, workloads: readonly PodWorkload[]) {
+  constructor(kube: Kubernetes, workloads: readonly PodWorkload[], durability: Durability) {
     this.#kube = kube;
+    this.#durability = durability;
     this.#workloads = workloads;
   }
 
@@ -47,13 +57,14 @@ export class KubernetesTrial {
     await startBystanders(this.#kube);
     this.#bystanders = await livingBystanders(this.#kube);
     for (const workload of this.#workloads) await workload.inVolume('touch writers');
+    await startProbes(this.#kube);
     await this.#check(0);
   }
 
   async step(name: string, victim: PodWorkload): Promise<void> {
     const kube = this.#kube;
     const workloads = this.#workloads;
-    const { place, inflict } = TRIAL_STEPS[name];
+    const { place, inflict, isSudden } = TRIAL_STEPS[name];
     if (place !== undefined) await victim.moveTo(await place(kube));
     const machine = await victim.machine();
     const places = await Promise.all(workloads.map((workload) => workload.machine()));
@@ -62,6 +73,8 @@ export class KubernetesTrial {
     const beganMs = Date.now();
     const undo = (period: UndonePeriod): void => void this.#undone.push({ ...period, victim });
     await inflict({ kube, workloads, victim, machine, undo });
+    await startProbes(kube);
+    if (isSudden && this.#durability === 'fsync') await this.#noteUnsynced(beganMs);
     await this.#check(beganMs);
     for (const [at, workload] of workloads.entries()) {
       const move = `${places[at]} to ${await workload.machine()}`;
@@ -75,8 +88,9 @@ export class KubernetesTrial {
   async finish(): Promise<void> {
     for (const workload of this.#workloads) workload[Symbol.dispose]();
     for (const workload of this.#workloads) {
-      const actions = this.#lasting(workload, workload.load.acknowledged);
+      const actions = this.#promised(workload, workload.load.acknowledged);
       assert.deepEqual(await workload.load.missing(actions), []);
+      await this.#noteUnpromised(workload);
       await workload.checkIntegrity();
       const writes = await probeWritesTo(this.#kube, workload);
       const mounts = new Set(writes.map(({ writer }) => writer)).size;
@@ -90,16 +104,15 @@ export class KubernetesTrial {
 
   async #check(sinceMs: number): Promise<void> {
     const kube = this.#kube;
-    await startProbes(kube);
     await driverReady(kube);
     for (const workload of this.#workloads) {
       const { load } = workload;
       await load.progress();
       const near = load.since(sinceMs - SAMPLE.beforeMs).slice(0, SAMPLE.actions);
-      assert.deepEqual(await load.missing(this.#lasting(workload, near)), []);
+      assert.deepEqual(await load.missing(this.#promised(workload, near)), []);
       const writes = await probeWritesTo(kube, workload);
       checkOneWriter(writes);
-      checkRecords(this.#lasting(workload, writes), await workload.inVolume('cat writers'));
+      checkRecords(outside(this.#undone, workload, writes), await workload.inVolume('cat writers'));
     }
     const isOther = (pod: string): boolean =>
       !this.#workloads.some(({ name }) => pod.startsWith(`${name}-`));
@@ -108,12 +121,26 @@ export class KubernetesTrial {
     for (const line of this.#driverErrors()) this.#errors.add(line);
   }
 
-  /** Leaves out the writes that a restore may have taken back. */
-  #lasting<T extends TimedWrite>(workload: PodWorkload, writes: readonly T[]): T[] {
-    const periods = this.#undone.filter(({ victim }) => victim === workload);
-    return writes.filter(({ beganMs, endedMs }) =>
-      periods.every(({ fromMs, toMs }) => endedMs < fromMs || beganMs > toMs),
-    );
+  /** A probe's sync keeps all earlier changes, so only those after a mount's last one may be lost. */
+  async #noteUnsynced(sinceMs: number): Promise<void> {
+    for (const victim of this.#workloads) {
+      const writes = await probeWritesTo(this.#kube, victim);
+      const gaps = gapsBetweenMounts(writes).filter(({ toMs }) => toMs > sinceMs);
+      this.#unsynced.push(...gaps.map((gap) => ({ ...gap, victim })));
+    }
+  }
+
+  async #noteUnpromised(workload: PodWorkload): Promise<void> {
+    const lasting = outside(this.#undone, workload, workload.load.acknowledged);
+    const promised = new Set(this.#promised(workload, lasting));
+    const unsynced = lasting.filter((action) => !promised.has(action));
+    if (unsynced.length === 0) return;
+    const lost = await workload.load.missing(unsynced);
+    this.#note(`${workload.name} lacks ${lost.length} of ${unsynced.length} unsynced actions`);
+  }
+
+  #promised<T extends TimedWrite>(workload: PodWorkload, actions: readonly T[]): T[] {
+    return outside([...this.#undone, ...this.#unsynced], workload, actions);
   }
 
   /** containerd begins each line with its time. */
@@ -130,4 +157,25 @@ export class KubernetesTrial {
     fs.appendFileSync(file, `${new Date().toISOString()} ${line}\n`);
     process.stdout.write(`${line}\n`);
   }
+}
+
+/** Leaves out the writes that overlap one of the workload's periods. */
+function outside<T extends TimedWrite>(
+  periods: readonly WorkloadPeriod[],
+  workload: PodWorkload,
+  writes: readonly T[],
+): T[] {
+  const own = periods.filter(({ victim }) => victim === workload);
+  return writes.filter(({ beganMs, endedMs }) =>
+    own.every(({ fromMs, toMs }) => endedMs < fromMs || beganMs > toMs),
+  );
+}
+
+/** Returns the times from each mount's last synced record to the first one of the next mount. */
+function gapsBetweenMounts(writes: readonly ProbeWrite[]): UndonePeriod[] {
+  const inOrder = writes.toSorted((one, other) => one.beganMs - other.beganMs);
+  return inOrder.slice(1).flatMap((next, at) => {
+    const last = inOrder[at];
+    return last.writer === next.writer ? [] : [{ fromMs: last.beganMs, toMs: next.beganMs }];
+  });
 }

@@ -11,6 +11,7 @@ import { type LoadPace, SteadyLoad } from './load.ts';
 export interface WorkloadPlan {
   readonly application: ImageApplication;
   readonly kind: 'Deployment' | 'StatefulSet';
+  readonly storageClass: string;
   /** Names of the application's actions. */
   readonly actions: readonly string[];
   readonly pace: LoadPace;
@@ -101,7 +102,8 @@ export class PodWorkload implements Disposable {
   }
 }
 
-function objectsOf({ application: { name, port, health }, kind }: WorkloadPlan): object[] {
+function objectsOf({ application, kind, storageClass }: WorkloadPlan): object[] {
+  const { name, port, health } = application;
   const container = {
     name,
     image: `${name}:local`,
@@ -110,6 +112,6 @@ function objectsOf({ application: { name, port, health }, kind }: WorkloadPlan):
     volumeMounts: [{ name: 'data', mountPath: '/data' }],
   };
   const pod = { securityContext: { fsGroup: 1000 }, containers: [container] };
-  if (kind === 'StatefulSet') return [statefulSetOf(name, pod)];
-  return [claimOf(name), deploymentOf(name, { ...pod, volumes: volumesOf(name) })];
+  if (kind === 'StatefulSet') return [statefulSetOf(name, pod, storageClass)];
+  return [claimOf(name, storageClass), deploymentOf(name, { ...pod, volumes: volumesOf(name) })];
 }
