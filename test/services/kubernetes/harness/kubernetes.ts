@@ -48,37 +48,34 @@ export class Kubernetes implements AsyncDisposable {
   readonly #env: NodeJS.ProcessEnv;
   readonly #resources = new AsyncDisposableStack();
 
-  /** With an `original`, this cluster has its namespace and its `/srv/archive`. */
-  constructor(folder: string, original?: Kubernetes) {
-    const shared = original && { KUBE_ARCHIVE: join(original.folder, 'state/archive') };
+  /** `variables` are further ones for the script `cluster`. */
+  constructor(folder: string, variables: NodeJS.ProcessEnv = {}, namespace?: string) {
     this.folder = resolve(folder);
-    this.namespace = original?.namespace ?? `test-${randomBytes(3).toString('hex')}`;
-    this.#env = { ...process.env, ...shared, KUBE_DIR: this.folder };
+    this.namespace = namespace ?? `test-${randomBytes(3).toString('hex')}`;
+    this.#env = { ...process.env, ...variables, KUBE_DIR: this.folder };
   }
 
   /** Uses the cluster that runs in `KUBE_DIR`. Without that variable, starts a new one. */
   static async open(): Promise<Kubernetes> {
     const running = process.env['KUBE_DIR'];
-    await using undo = new AsyncDisposableStack();
-    const kube = undo.use(new Kubernetes(running ?? freshFolder()));
-    if (running === undefined) await kube.#start();
+    if (running === undefined) return await new Kubernetes(freshFolder()).#open();
+    const kube = new Kubernetes(running);
     await kube.#createNamespace();
-    if (running !== undefined)
-      kube.#resources.defer(async () => {
-        await kube.kubectl('delete', 'ns', kube.namespace, '--wait=false', '--ignore-not-found');
-      });
-    undo.move();
+    kube.#resources.defer(async () => {
+      await kube.kubectl('delete', 'ns', kube.namespace, '--wait=false', '--ignore-not-found');
+    });
     return kube;
   }
 
-  /** Starts another Kubernetes, which shares only the archives with this one. */
-  async openSecond(): Promise<Kubernetes> {
-    await using undo = new AsyncDisposableStack();
-    const second = undo.use(new Kubernetes(freshFolder(), this));
-    await second.#start();
-    await second.#createNamespace();
-    undo.move();
-    return second;
+  /** Starts a cluster in which each machine has a disk of this size, such as `8G`. */
+  static openWithDisks(size: string): Promise<Kubernetes> {
+    return new Kubernetes(freshFolder(), { KUBE_DISK: size }).#open();
+  }
+
+  /** Starts another Kubernetes, which has only the archives and the namespace's name of this one. */
+  openSecond(): Promise<Kubernetes> {
+    const variables = { KUBE_ARCHIVE: join(this.folder, 'state/archive') };
+    return new Kubernetes(freshFolder(), variables, this.namespace).#open();
   }
 
   /** Returns the address of a machine, also after `readdress`. */
@@ -151,6 +148,15 @@ export class Kubernetes implements AsyncDisposable {
   /** Stops a cluster that `open` has started. In another, deletes the test's namespace. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.#resources.disposeAsync();
+  }
+
+  async #open(): Promise<Kubernetes> {
+    await using undo = new AsyncDisposableStack();
+    undo.use(this);
+    await this.#start();
+    await this.#createNamespace();
+    undo.move();
+    return this;
   }
 
   async #start(): Promise<void> {
