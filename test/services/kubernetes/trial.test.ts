@@ -54,14 +54,9 @@ for (const { durability, storageClass } of CLASSES)
     });
     const workloads = [gitea, pocketbase];
     for (const { claim } of workloads) {
-      const status = await quorlite(
-        kube,
-        'volume',
-        'status',
-        `${kube.namespace}/${claim}`,
-        '--json',
-      );
-      assert.equal(JSON.parse(status).durability, durability);
+      const name = `${kube.namespace}/${claim}`;
+      const { volumes } = JSON.parse(await quorlite(kube, 'volume', 'status', name, '--json'));
+      assert.equal(volumes[0].mount.durability, durability);
     }
     const trial = new KubernetesTrial(kube, workloads, durability);
     await trial.prepare();

@@ -154,9 +154,18 @@ export class Kubernetes implements AsyncDisposable {
     await using undo = new AsyncDisposableStack();
     undo.use(this);
     await this.#start();
+    this.#resources.defer(() => this.#saveObjects());
     await this.#createNamespace();
     undo.move();
     return this;
+  }
+
+  /** Keeps the last state beside the logs, because only events say why a pod waits. */
+  async #saveObjects(): Promise<void> {
+    const words = ['get', 'pods,pvc,pv,events', '-A', '-o', 'wide', '--request-timeout=20s'];
+    // A test may end while the API server is down.
+    const text = await this.control('kubectl', ...words).catch(String);
+    fs.writeFileSync(join(this.folder, 'logs/objects.log'), `${text}\n`);
   }
 
   async #start(): Promise<void> {

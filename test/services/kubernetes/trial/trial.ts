@@ -62,6 +62,34 @@ export class KubernetesTrial {
   }
 
   async step(name: string, victim: PodWorkload): Promise<void> {
+    try {
+      await this.#step(name, victim);
+    } catch (error) {
+      // The test runner prints the reason only after the last step.
+      this.#note(`  failed: ${String(error)}`);
+      throw error;
+    }
+  }
+
+  /** Stops the clients, and checks all that was ever acknowledged, and the files. */
+  async finish(): Promise<void> {
+    for (const workload of this.#workloads) workload[Symbol.dispose]();
+    for (const workload of this.#workloads) {
+      const actions = this.#promised(workload, workload.load.acknowledged);
+      assert.deepEqual(await workload.load.missing(actions), []);
+      await this.#noteUnpromised(workload);
+      await workload.checkIntegrity();
+      const writes = await probeWritesTo(this.#kube, workload);
+      const mounts = new Set(writes.map(({ writer }) => writer)).size;
+      const probes = `${writes.length} writes of probes to ${mounts} mounts`;
+      this.#note(`${workload.name} has all ${actions.length} actions, after ${probes}`);
+    }
+    const deletions = podsTouchedByDriver(this.#kube).length;
+    this.#note(`${this.#bystanders.length} bystanders outlived ${deletions} deletions by quorlite`);
+    assert.deepEqual([...this.#errors], []);
+  }
+
+  async #step(name: string, victim: PodWorkload): Promise<void> {
     const kube = this.#kube;
     const workloads = this.#workloads;
     const { place, inflict, isSudden } = TRIAL_STEPS[name];
@@ -82,24 +110,6 @@ export class KubernetesTrial {
       const seconds = (workload.load.outageMsSince(beganMs) / 1000).toFixed(1);
       this.#note(`  ${workload.name}: ${move}, restarts ${restarts}, longest pause ${seconds} s`);
     }
-  }
-
-  /** Stops the clients, and checks all that was ever acknowledged, and the files. */
-  async finish(): Promise<void> {
-    for (const workload of this.#workloads) workload[Symbol.dispose]();
-    for (const workload of this.#workloads) {
-      const actions = this.#promised(workload, workload.load.acknowledged);
-      assert.deepEqual(await workload.load.missing(actions), []);
-      await this.#noteUnpromised(workload);
-      await workload.checkIntegrity();
-      const writes = await probeWritesTo(this.#kube, workload);
-      const mounts = new Set(writes.map(({ writer }) => writer)).size;
-      const probes = `${writes.length} writes of probes to ${mounts} mounts`;
-      this.#note(`${workload.name} has all ${actions.length} actions, after ${probes}`);
-    }
-    const deletions = podsTouchedByDriver(this.#kube).length;
-    this.#note(`${this.#bystanders.length} bystanders outlived ${deletions} deletions by quorlite`);
-    assert.deepEqual([...this.#errors], []);
   }
 
   async #check(sinceMs: number): Promise<void> {
