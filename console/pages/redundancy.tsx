@@ -34,7 +34,7 @@ export function Redundancy({ report }: { readonly report: RedundancyReport }): J
   return (
     <Card title="Redundancy" aside={hidden > 0 ? `GET /redundancy has ${hidden} more` : ''}>
       <Table
-        head={['Data', 'State', 'Whole copies', 'Stops without', 'Lost without']}
+        head={['Data', 'State', 'Complete copies', 'Stops without', 'Lost without']}
         rows={rows}
       />
     </Card>

@@ -33,10 +33,10 @@ test('recover lets the operator choose one of two pasts, and keeps the other', a
     const before = [contentOf(node.data), contentOf(archive)];
     const refused = await recover('--yes');
     assert.notEqual(refused.code, 0);
-    assert.match(refused.stdout, /^database main +undecided +- +the node's past until 20/m);
+    assert.match(refused.stdout, /^database main +undecided +- +the node's data until 20/m);
     assert.match(
       refused.stderr,
-      /two different pasts of main\..*--prefer node or --prefer archive/,
+      /diverged in main\..*--prefer node or --prefer archive/,
     );
     const misspelt = await recover('--yes', '--prefer', 'node,mian=archive');
     assert.match(misspelt.stderr, /--prefer names "mian"/);

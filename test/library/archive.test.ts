@@ -250,7 +250,7 @@ test('a copy of a data directory cannot continue the archive of the original', a
   }
   {
     await using other = await start({ directory: copy, archive: url(path) });
-    const refusal = { code: 'not-ready', message: /were set back, or are a copy/ };
+    const refusal = { code: 'not-ready', message: /were rolled back, or are a copy/ };
     await assert.rejects(other.execute('INSERT INTO t VALUES (3)'), refusal);
   }
   const own = await folder();

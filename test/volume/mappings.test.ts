@@ -159,7 +159,7 @@ for file in many: last = mmap.mmap(file, 0); last[0] = 1; os.fsync(folder); resu
 
   const flusher = await sh('/', `pgrep -P ${node.pid} -f quorlite-flusher`);
   assert.equal(await ask(`one[0] += 1; os.kill(${flusher}, 9)`).catch(() => ''), '');
-  await node.logs(/Cannot save the stores into memory-mapped files: the flusher has ended/);
+  await node.logs(/Cannot save writes made through mmap: the flusher has ended/);
 
   await node.logs(/flusher has ended.*Started the application/s);
   assert.equal(await ask(`one = mmap.mmap(create('one'), 0)`), 'done');

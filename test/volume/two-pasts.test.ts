@@ -42,7 +42,7 @@ test('recover takes one whole past of a volume, and keeps the other as a volume'
   await sh(root, `mkdir saved; cp -a ${DATA} archive saved`);
 
   const recover = ['recover', '--data', DATA, '--yes'];
-  assert.match(await quorlite(machines, ...recover), /^[12]: .*two different pasts of data\./s);
+  assert.match(await quorlite(machines, ...recover), /^[12]: .*diverged in data\./s);
   for (const [side, outcome, taken, other] of [
     ['archive', 'from archive', ofArchive, ofNode],
     ['node', 'continues', ofNode, ofArchive],

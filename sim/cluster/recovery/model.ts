@@ -100,7 +100,7 @@ export class RecoveryModel {
   /** Yields the broken promises. */
   *judge({ states, reports }: RecoveredStates): Generator<string> {
     // Without proof that the archive is behind, the operator is asked, and both pasts are kept.
-    const losses = reports.filter((text) => !text.includes('follows that of the node'));
+    const losses = reports.filter((text) => !text.includes('and has the data of the node'));
     const about = (subject: string): string =>
       losses.filter((it) => it.split(' ')[2]?.startsWith(subject)).join();
     const placesOf = new Map<string, number[]>();

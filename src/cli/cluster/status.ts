@@ -124,7 +124,7 @@ function checkLines({ nodes }: Summary): string[] {
   const unchecked = known.filter(({ checkedAgoMs }) => checkedAgoMs === null);
   const namesOf = (some: Summary['nodes']): string => some.map(({ id }) => id).join(', ');
   if (known.length === 0) return [];
-  if (unchecked.length > 0) return [`Checked:   no whole pass yet on ${namesOf(unchecked)}`];
+  if (unchecked.length > 0) return [`Checked:   no complete pass yet on ${namesOf(unchecked)}`];
   const ageMs = Math.max(...known.map(({ checkedAgoMs }) => Number(checkedAgoMs)));
   const where = known.length === nodes.length ? '' : ` of ${namesOf(known)}`;
   return [`Checked:   all files${where}, ${ageText(ageMs)} ago`];

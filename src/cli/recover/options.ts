@@ -32,7 +32,7 @@ export const recoverOptions: OptionTable<RecoverOptions> = {
   archiveKey: shared(optional(secret('key'), { about: 'the key, if the archive is encrypted' })),
   prefer: optional(preference(), {
     about:
-      'if the node and the archive have different pasts, which to take: node or archive, ' +
+      'if the node and the archive have diverged, whose data to take: node or archive, ' +
       'and NAME=node or NAME=archive for one volume or database',
   }),
   acceptLoss: option(flag(), {

@@ -83,7 +83,7 @@ neither to the archive nor to the automatic backups of the original. Do this onl
   const fate = `\nThe other nodes (${others}) stop when they meet it, and keep their data.`;
   return `${sources}${lossLines(found, decision.archive).join('\n')}
 
-Do this only when a majority of the nodes is lost for good, or their disks were set back.
+Do this only when a majority of the nodes is lost for good, or their disks were rolled back.
 The new cluster is node ${id} alone.${others === '' ? '' : fate}
 
 `;

@@ -240,6 +240,6 @@ export class SetBackWatch {
 }
 
 function reasonOf({ place, what }: AheadNote): string {
-  const cause = 'so the data directories were set back, or are a copy';
+  const cause = 'so the data directories were rolled back, or are a copy';
   return `the archive ${place} has ${what} that this cluster lacks, ${cause}`;
 }

@@ -50,7 +50,7 @@ export class PastDepartures {
     const incarnation = node.members.find((one) => one.id === id)?.incarnation;
     if (incarnation === undefined) return true;
     const departure = this.#departures.get(incarnation) ?? {
-      remaining: 'its past',
+      remaining: 'its history',
       isAsking: false,
     };
     this.#departures.set(incarnation, departure);
@@ -75,7 +75,7 @@ export class PastDepartures {
       departure.remaining = await this.#parts.link.ask<string | null>(id, { kind: 'leaving' });
     } catch (error) {
       this.#parts.scope.expect(error, isOperational);
-      departure.remaining = `its past (${messageOf(error)})`;
+      departure.remaining = `its history (${messageOf(error)})`;
     }
     departure.isAsking = false;
   }

@@ -295,13 +295,13 @@ export class PastExchange {
     await agent.catchUp(STEP_MS);
     this.look();
     if (this.#unsettled.size > 0) await scope.sleep(LEAVING_MS);
-    if (this.#seen?.isLeaving !== true) return 'its past';
+    if (this.#seen?.isLeaving !== true) return 'its history';
     const records = [...this.#unsettled.values()].flatMap(({ group, reason }) => {
       const record = recordIn(agent.catalog, group);
       return record === null ? [] : { ...record, reason };
     });
     const named = records.slice(0, NAMES_MAX).map(({ name, endedMs, reason }) => {
-      const what = `the ${endedMs === null ? 'past' : 'dropped or replaced content'} of ${name}`;
+      const what = `the ${endedMs === null ? 'history' : 'dropped or replaced content'} of ${name}`;
       return reason === null ? what : `${what} (${reason})`;
     });
     if (records.length > NAMES_MAX) named.push(`and ${records.length - NAMES_MAX} more`);

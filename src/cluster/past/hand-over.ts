@@ -121,7 +121,7 @@ export class PastHandOver {
     // The keepers report it, because this node may be gone soon.
     const notice = { kind: 'unkept', group, giver: node.id, reason } as const;
     await Promise.all(historyNodes.members.map(({ id }) => link.ask(id, notice)));
-    const text = 'No other node can keep a part of the past of a database';
+    const text = 'No other node can keep a part of the history of a database';
     logger.warn?.(text, { database: record.name, reason });
     return false;
   }

@@ -29,7 +29,7 @@ export class PastReport implements WorkSource {
   }
 
   onUnkept({ group, giver, reason }: UnkeptNotice): void {
-    const text = `no node could take over a part of its past from ${giver} (${reason})`;
+    const text = `no node could take over a part of its history from ${giver} (${reason})`;
     this.#unkept.set(group, { group, dueSince: this.#parts.clock.now(), reason: text });
     this.#parts.node.history.noteCut(group, 'move');
   }

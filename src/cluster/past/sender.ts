@@ -65,7 +65,7 @@ export class PastSender {
   /** See `PastLink.read`. */
   read(question: ReadQuestion): Uint8Array {
     if (!Number.isSafeInteger(question.group))
-      throw new QuorliteError('invalid-request', 'Malformed request for the past of a database');
+      throw new QuorliteError('invalid-request', 'Malformed request for the history of a database');
     const { next, parts } = this.#pieceFor(question);
     return Buffer.concat([new ByteWriter(8).u53(next).view(), ...parts]);
   }

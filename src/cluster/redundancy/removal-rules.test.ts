@@ -16,7 +16,7 @@ const CASES: [string, string, Record<string, MemberFacts>, RegExp][] = [
   ['a stopped standby', 'b', { a: at(9), b: SILENT, w: GAVE_UP }, /^none/],
   ['a lost node during the hand-over', 'a', { a: SILENT, b: at(3), w: KEEPS }, /^none/],
   ['a lost node with the only copy', 'a', { a: SILENT, b: at(3), w: GAVE_UP }, /^lasting.*recover/],
-  ['the only intact copy', 'a', { a: at(9), b: DAMAGED, w: KEEPS }, /^passing.*only whole/],
+  ['the only intact copy', 'a', { a: at(9), b: DAMAGED, w: KEEPS }, /^passing.*only complete/],
   ['a silent node beside damage', 'a', { a: SILENT, b: DAMAGED, w: KEEPS }, /--accept-loss/],
   ['damage that no node can repair', 'a', { a: DAMAGED, b: DAMAGED, c: DAMAGED }, /^none/],
   ['one of two damaged copies', 'a', { a: DAMAGED, b: DAMAGED, w: KEEPS }, /--accept-loss/],
@@ -48,10 +48,10 @@ for (const [name, id, main, expected] of CASES) {
   });
 }
 
-test('drainObstacleOf() keeps the only whole copy of a team, unless its node is silent', () => {
+test('drainObstacleOf() keeps the only complete copy of a team, unless its node is silent', () => {
   const obstacleOf = (a: MemberFacts, id: string): string | null =>
     drainObstacleOf(reportOf({ shop: { a, b: DAMAGED, c: at(3) } }, 'team'), id);
-  assert.match(String(obstacleOf(at(9), 'a')), /only whole copy of the database shop/);
+  assert.match(String(obstacleOf(at(9), 'a')), /only complete copy of the database shop/);
   assert.equal(obstacleOf(at(9), 'b'), null);
   assert.equal(obstacleOf(SILENT, 'a'), null);
 });

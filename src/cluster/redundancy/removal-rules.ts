@@ -50,7 +50,7 @@ export function drainObstacleOf(report: RedundancyReport, id: NodeId): string | 
   const needy = report.groups.filter((one) => one.placement === 'team' && dependsOn(one, id));
   if (needy.length === 0 || isSilent(report, id)) return null;
   const causes = causesText(needy.flatMap((one) => one.causes));
-  const text = `it has the only whole copy of ${subjectOf(needy)} (${causes})`;
+  const text = `it has the only complete copy of ${subjectOf(needy)} (${causes})`;
   return `${text}. ${remedyOf('at-risk', needy)}`;
 }
 
@@ -62,7 +62,7 @@ function lackOfCopies(
   const needy = groups.filter((group) => awaitedNodesOf(report, group, id).length > 0);
   if (needy.length === 0) return null;
   const awaited = [...new Set(needy.flatMap((group) => awaitedNodesOf(report, group, id)))];
-  const which = needy.some((group) => dependsOn(group, id)) ? 'the only whole' : 'a second';
+  const which = needy.some((group) => dependsOn(group, id)) ? 'the only complete' : 'a second';
   const text = `it is needed for ${which} copy of ${subjectOf(needy, report)}`;
   const names = awaited.join(', ');
   if (awaited.every((one) => isSilent(report, one)))
@@ -70,7 +70,7 @@ function lackOfCopies(
   const sick = report.nodes.find((one) => one.state === 'sick' && awaited.includes(one.id));
   if (sick !== undefined)
     return { kind: 'lasting', text: `${text}. Repair the disk of ${sick.id}, or remove that node` };
-  return { kind: 'passing', text: `${text}, until the copy on ${names} is whole` };
+  return { kind: 'passing', text: `${text}, until the copy on ${names} is complete` };
 }
 
 /** Two damaged copies may lack different parts, and the report does not say which. */

@@ -88,7 +88,7 @@ export function twoPastsText({ choices, catalog }: Comparison): string | null {
   if (catalog === 'undecided') names.push('the names, settings and users');
   if (names.length === 0) return null;
   return (
-    `this node and the archive may have two different pasts of ${namesText(names)}. ` +
+    `this node and the archive may have diverged in ${namesText(names)}. ` +
     'The data that you do not choose is kept under another name. ' +
     'Choose with --prefer node or --prefer archive'
   );

@@ -169,7 +169,7 @@ async function takeFromArchive(parts: RecoveryParts, archive: ComparedArchive): 
       if (otherPast !== null) await keep(parts, archive, { ...choice, otherPast });
     } catch (error) {
       if (!isLost(error)) throw error;
-      const loss = `The other past of the ${choice.kind} ${choice.name} cannot be kept`;
+      const loss = `Cannot keep the data of the ${choice.kind} ${choice.name} that was not chosen`;
       await reportLoss(parts, `${loss}, because ${messageOf(error)}`);
     }
   }

@@ -127,16 +127,16 @@ const CASES: Readonly<Record<string, readonly [RecoveryPlan, Expected]>> = {
       'undecided',
       null,
       '',
-      `the node's past until ${OWN_TIME}, or the archive's past until ${ARCHIVE_TIME}`,
+      `the node's data until ${OWN_TIME}, or the archive's data until ${ARCHIVE_TIME}`,
     ],
   ],
   'two pasts with --prefer node': [
     chosen({ otherPast: 'other', source: 'node' }),
-    ['continues', OWN_TIME, '2.10', `the archive's past until ${ARCHIVE_TIME}, kept as other`],
+    ['continues', OWN_TIME, '2.10', `the archive's data until ${ARCHIVE_TIME}, kept as other`],
   ],
   'two pasts with --prefer archive': [
     chosen({ otherPast: 'other' }),
-    ['from archive', ARCHIVE_TIME, '2.20', `the node's past until ${OWN_TIME}, kept as other`],
+    ['from archive', ARCHIVE_TIME, '2.20', `the node's data until ${OWN_TIME}, kept as other`],
   ],
   'a drop in the other past': [
     chosen({ otherPast: 'other', source: 'node', change: 'drop' }),

@@ -80,8 +80,8 @@ function ownLineOf(subject: OwnSubject, keepsUnproven: boolean): PlanLine {
 function chosenLineOf(choice: ArchiveChoice, own: PlanLine | null): PlanLine {
   const { kind, name, change, source, otherPast, states, warning } = choice;
   const time = timeOf(choice.clockMs);
-  const ofNode = `the node's past until ${own?.time ?? 'its first write'}`;
-  const ofArchive = `the archive's ${change === 'drop' ? 'drop at' : 'past until'} ${time}`;
+  const ofNode = `the node's data until ${own?.time ?? 'its first write'}`;
+  const ofArchive = `the archive's ${change === 'drop' ? 'drop at' : 'data until'} ${time}`;
   const kept = `, kept as ${otherPast}`;
   if (source === 'undecided')
     return {

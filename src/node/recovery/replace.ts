@@ -64,8 +64,8 @@ export async function reportLoss({ logger, losses }: RecoveryParts, loss: string
 /** Tells the operator where the past is that was not chosen. */
 export function reportOtherPast(parts: RecoveryParts, choice: ArchiveChoice): Promise<void> {
   const { kind, name, source, otherPast } = choice;
-  const text = `The ${kind} ${name} may have had two pasts, and follows that of the ${source}`;
-  return reportLoss(parts, `${text}. The other one is the ${kind} ${otherPast}`);
+  const text = `The ${kind} ${name} may have diverged, and has the data of the ${source}`;
+  return reportLoss(parts, `${text}. The other data is in the ${kind} ${otherPast}`);
 }
 
 /** Loads or creates a database. Returns its new group, and the index at which that begins. */

@@ -59,8 +59,8 @@ export interface Cluster {
    */
   transferLeadership(to?: string): Promise<void>;
   /**
-   * Reports where the whole copies of each database and volume are, and which losses of nodes they
-   * would not survive. It needs no majority. See docs/production/redundancy.md.
+   * Reports where the complete copies of each database and volume are, and which losses of nodes
+   * they would not survive. It needs no majority. See docs/production/redundancy.md.
    *
    * @example
    * const { state, groups } = await db.cluster.redundancy();

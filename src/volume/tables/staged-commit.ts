@@ -107,7 +107,7 @@ export class StagedCommit {
     while (!this.#isDecided || this.#sent < this.#pages.length) {
       this.#scope.signal.throwIfAborted();
       if (this.#mustGiveWay(group))
-        throw new QuorliteError('transaction-ended', 'the staged pages have given way');
+        throw new QuorliteError('transaction-ended', 'the staged pages were discarded');
       if (this.#sent === this.#pages.length) await this.#nextChange();
       else {
         yield { pages: await this.#nextPages(), isLast: false };

@@ -71,5 +71,5 @@ export class Flusher {
 
 /** Returns the error that ends a tenure whose stores may be missing. */
 export function flushFailure(cause: string): QuorliteError {
-  return new QuorliteError('disk', `Cannot save the stores into memory-mapped files: ${cause}`);
+  return new QuorliteError('disk', `Cannot save writes made through mmap: ${cause}`);
 }

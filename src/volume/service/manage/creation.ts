@@ -62,7 +62,7 @@ export interface VolumeOutcome {
 
 /** What works without room for a copy, by where its files come from. */
 const ALTERNATIVES = {
-  client: 'To let history give way instead, mount an empty volume, and copy the files into it',
+  client: 'To use the space of the history instead, mount an empty volume, and copy the files in',
   volume: '"quorlite volume export" writes the files to another disk instead',
   drop: 'Under its own name, the volume needs no second copy of its large files',
 };

@@ -14,7 +14,7 @@ export const DATA_PROBLEMS = {
     check: 'archive',
     title: 'The archive is behind, or cannot be restored',
     remedy: 'Check that the node can reach and write the storage',
-    ends: { by: 'cause', when: 'the archive is whole, and less than a minute behind' },
+    ends: { by: 'cause', when: 'the archive is complete, and less than a minute behind' },
     page: 'runbook/QuorliteArchiveBehind.md',
     follows: { here: ['archive-in-use'], anywhere: ['archive-ahead'] },
   },
