@@ -34,10 +34,7 @@ test('recover lets the operator choose one of two pasts, and keeps the other', a
     const refused = await recover('--yes');
     assert.notEqual(refused.code, 0);
     assert.match(refused.stdout, /^database main +undecided +- +the node's data until 20/m);
-    assert.match(
-      refused.stderr,
-      /diverged in main\..*--prefer node or --prefer archive/,
-    );
+    assert.match(refused.stderr, /diverged in main\..*--prefer node or --prefer archive/);
     const misspelt = await recover('--yes', '--prefer', 'node,mian=archive');
     assert.match(misspelt.stderr, /--prefer names "mian"/);
     const shown = await recover('--dry-run', '--yes', '--prefer', 'archive');
