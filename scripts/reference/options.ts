@@ -72,9 +72,15 @@ function sectionOf(leaf: Leaf, all: readonly Leaf[]): string {
   const ownerOf = (option: Definition): Leaf =>
     all.find(({ options }) => has(options, option)) ?? leaf;
   const owners = Map.groupBy(leaf.options, ownerOf);
-  const links = [...owners]
-    .filter(([owner]) => owner !== leaf)
-    .map(([owner, taken]) => linksTo(owner, taken));
+  const others = [...owners.keys()].filter((owner) => owner !== leaf);
+  const models = others.filter((owner) => takesMost(leaf, owner, owners.get(owner) ?? []));
+  const covers = (model: Leaf, owner: Leaf): boolean =>
+    model !== owner && (owners.get(owner) ?? []).every((option) => has(model.options, option));
+  const links = others
+    .filter((owner) => !models.some((model) => covers(model, owner)))
+    .map((owner) =>
+      models.includes(owner) ? linkToAll(leaf, owner) : linksToEach(owner, owners.get(owner) ?? []),
+    );
   const usual = usualPrefixOf(leaf);
   const sentences = [escaped(leaf.summary)];
   if (links.length > 0) sentences.push(`Takes ${links.join(', ')}.`);
@@ -91,14 +97,28 @@ function usualPrefixOf({ name, isClient }: Leaf): string {
   return `QUORLITE_${words.toUpperCase().replaceAll(' ', '_')}_`;
 }
 
-/** Links to options of `owner`: to each one, or to all at once if few of many are left out. */
-function linksTo(owner: Leaf, taken: readonly Definition[]): string {
-  const anchor = `#${owner.name.replaceAll(' ', '-')}`;
-  const left = owner.options.filter((option) => !has(taken, option));
-  if (taken.length <= left.length + 1)
-    return taken.map((option) => `[${flagOf(option)}](${anchor})`).join(', ');
-  const except = left.length === 0 ? '' : ` except ${left.map(flagOf).join(', ')}`;
-  return `the options of [${owner.name}](${anchor})${except}`;
+/** Whether it is shorter to name the options of `owner` that `leaf` lacks than those it `takes`. */
+function takesMost(leaf: Leaf, owner: Leaf, takes: readonly Definition[]): boolean {
+  return takes.length > lackedBy(leaf, owner).length + 1;
+}
+
+/** The link also stands for the options that `owner` takes from other commands. */
+function linkToAll(leaf: Leaf, owner: Leaf): string {
+  const lacked = lackedBy(leaf, owner);
+  const except = lacked.length === 0 ? '' : ` except ${lacked.map(flagOf).join(', ')}`;
+  return `the options of [${owner.name}](${anchorOf(owner)})${except}`;
+}
+
+function linksToEach(owner: Leaf, taken: readonly Definition[]): string {
+  return taken.map((option) => `[${flagOf(option)}](${anchorOf(owner)})`).join(', ');
+}
+
+function lackedBy(leaf: Leaf, owner: Leaf): Definition[] {
+  return owner.options.filter((option) => !has(leaf.options, option));
+}
+
+function anchorOf({ name }: Leaf): string {
+  return `#${name.replaceAll(' ', '-')}`;
 }
 
 function leafOf(name: string, command: Command): Leaf {
