@@ -1,6 +1,4 @@
-/**
- * The file `clock`, in which a node keeps its readings. docs/internals/formats.md has the layout.
- */
+/** The file `clock`, in which a node keeps its readings. */
 
 import { checksum } from '../../base/disk/crc.ts';
 import { type Disk, SECTOR_BYTES } from '../../base/disk/disk.ts';

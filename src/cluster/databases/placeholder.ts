@@ -1,6 +1,6 @@
 /**
  * The text that stands in for a replicated file. It is no SQLite file, so a program that bypasses
- * the drivers cannot write to it. docs/internals/formats.md has its two versions.
+ * the drivers cannot write to it.
  */
 
 import fs from 'node:fs';

@@ -1,4 +1,4 @@
-/** The questions and answers of `TOPIC.copies`. docs/internals/wire.md has the format. */
+/** The questions and answers of `TOPIC.copies`. */
 
 import { ByteReader, ByteWriter, decodeText, encodeText } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';

@@ -35,7 +35,7 @@ interface Ticket {
   askedAt: number;
 }
 
-/** Both ends of that question. docs/internals/wire.md has the messages. */
+/** Both ends of that question. */
 export class DepartureCheck {
   readonly #parts: Parts;
   readonly #scrubber: Scrubber;

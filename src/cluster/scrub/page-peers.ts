@@ -1,4 +1,4 @@
-/** Carries intact pages between nodes. docs/internals/wire.md has the messages. */
+/** Carries intact pages between nodes. */
 
 import { ByteReader, ByteWriter } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';

@@ -1,4 +1,4 @@
-/** Carries blobs between nodes. docs/internals/wire.md has the messages. */
+/** Carries blobs between nodes. */
 
 import { ByteReader, ByteWriter, NO_BYTES } from '../../base/pure/bytes.ts';
 import { encodeError } from '../../base/pure/error-table.ts';

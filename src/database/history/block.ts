@@ -1,6 +1,6 @@
 /**
  * History consists of blocks, on a node's disk and in an archive. docs/internals/formats.md has
- * their layout. A block of *entries* leads from one state to a later one. *Undo* blocks lead from a
+ * the files. A block of *entries* leads from one state to a later one. *Undo* blocks lead from a
  * checkpoint back to the previous one, so history needs no second copy of the database.
  */
 

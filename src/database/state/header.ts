@@ -38,7 +38,7 @@ export function isDeposed(writer: number | undefined, header: Header | null): bo
   return writer !== undefined && writer !== header?.writer;
 }
 
-/** Encodes a header. docs/internals/formats.md has the layout. */
+/** Encodes a header. */
 export function encodeHeader(header: Header): Uint8Array {
   const { revision, epoch, isSealed, limits, writer } = header;
   const volume = header.isOfVolume ? FLAG.volume : 0;

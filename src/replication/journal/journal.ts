@@ -8,7 +8,7 @@
  * - After a failed write or sync, nothing is acknowledged or synced again, because the next sync
  *   may report success although the data is lost (fsyncgate, LWN 752063). The node must then stop.
  *
- * See docs/internals/formats.md for the formats and DESIGN.md in this directory for the rationale.
+ * See docs/internals/formats.md for an overview and DESIGN.md in this directory for the rationale.
  */
 
 import type { Timer } from '../../base/pure/clock.ts';

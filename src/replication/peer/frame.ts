@@ -14,7 +14,7 @@ import type { GroupId } from '../../base/pure/ids.ts';
  *               can detect a damaged length without waiting for the payload.
  *   12 group    the id of the replication group that the frame is for, or 0 if there is none
  *
- * docs/internals/wire.md describes the payloads.
+ * codec.ts encodes the payloads.
  */
 
 /** Size of a frame header. */

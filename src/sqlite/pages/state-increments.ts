@@ -1,6 +1,6 @@
 /**
  * Reads `main.state` in both of its versions. Version 2 has a head, a complete state, and an
- * *increment* with the changes of each later checkpoint. docs/internals/state.md has the format.
+ * *increment* with the changes of each later checkpoint. docs/internals/state.md has the rules.
  */
 
 import { checksum } from '../../base/disk/crc.ts';

@@ -3,7 +3,7 @@ import type { DiskFile } from '../../base/disk/disk.ts';
 import { pause, type Task } from '../../base/disk/task.ts';
 /**
  * The trailer of `main.state` and of every snapshot file: page checksums, metadata, and a
- * fixed-length record that describes them. docs/internals/state.md specifies the format.
+ * fixed-length record that describes them. See docs/internals/state.md.
  */
 import { assert } from '../../base/pure/assert.ts';
 import { ByteReader, ByteWriter, equalBytes, NO_BYTES } from '../../base/pure/bytes.ts';

@@ -1,4 +1,4 @@
-/** The note that takes the place of a folder's files. docs/internals/formats.md has its text. */
+/** The note that takes the place of a folder's files. */
 
 import fs from 'node:fs';
 import path from 'node:path';

@@ -1,5 +1,5 @@
 /**
- * Where a database is that has the setting `copies`. docs/internals/formats.md describes the rows.
+ * Where a database is that has the setting `copies`.
  *
  * - Every member of its group is one of `mayHave(placement)`.
  * - That list shrinks only when the group's leader has confirmed that the group is at its goal.

@@ -1,4 +1,4 @@
-/** The notes in which two nodes exchange heartbeats. docs/internals/wire.md has the format. */
+/** The notes in which two nodes exchange heartbeats. docs/internals/wire.md has the rules. */
 
 import { ByteReader, ByteWriter } from '../../../base/pure/bytes.ts';
 import type { GroupId } from '../../../base/pure/ids.ts';

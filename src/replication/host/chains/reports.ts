@@ -27,7 +27,7 @@ const FLAGS = [
  */
 const EPOCH_MAX = 2 ** 31;
 
-/** Encodes status reports as a message body. docs/internals/wire.md describes the format. */
+/** Encodes status reports as a message body. */
 export function encodeReports(reports: Reports): Uint8Array {
   const writer = new ByteWriter().u8(FORMAT);
   for (const [group, report] of reports) {

@@ -170,7 +170,7 @@ export class Survey {
   }
 }
 
-/** Encodes the answer to `TOPIC.logEnds`. docs/internals/wire.md has the format. */
+/** Encodes the answer to `TOPIC.logEnds`. */
 export function encodeEnds({ led, ends, mark, ...crowding }: Ends): Uint8Array {
   const bits = bitsOf(crowding);
   const writer = new ByteWriter(8 + 8 * ends.length).varint(led).varint(ends.length);

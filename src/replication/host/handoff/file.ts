@@ -1,4 +1,4 @@
-/** The format of the files in which a witness keeps entries. docs/internals/formats.md has it. */
+/** The format of the files in which a witness keeps entries. */
 
 import { checksum } from '../../../base/disk/crc.ts';
 import { ByteReader, ByteWriter } from '../../../base/pure/bytes.ts';

@@ -1,4 +1,4 @@
-/** A node asks the others how far their copies reach; see docs/internals/wire.md. */
+/** A node asks the others how far their copies reach. */
 
 import type { Task } from '../../../base/disk/task.ts';
 import { ByteReader, ByteWriter } from '../../../base/pure/bytes.ts';
