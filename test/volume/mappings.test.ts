@@ -168,7 +168,7 @@ for file in many: last = mmap.mmap(file, 0); last[0] = 1; os.fsync(folder); resu
     'mount -o remount,size=$(($(du -sm quorlite-data | cut -f1) + 40))m quorlite-data',
   );
   await until('a refusal', async () => (await ask('one[0] ^= 1').catch(() => '')) === '' || null);
-  await node.logs(/memory-mapped files: writing one has failed with ENOSPC/);
+  await node.logs(/through mmap: writing one has failed with ENOSPC/);
 });
 
 test('a timer and copies at another node flush the stores of an attached volume', async () => {
