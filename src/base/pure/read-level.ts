@@ -9,8 +9,5 @@
  */
 export type ReadLevel = 'none' | 'weak' | 'linearizable' | 'strong';
 
-/**
- * All read levels. A level is sent between nodes as its index in this list
- * (docs/internals/wire.md).
- */
+/** All read levels. A level is sent between nodes as its index in this list. */
 export const READ_LEVELS: readonly ReadLevel[] = ['none', 'weak', 'linearizable', 'strong'];

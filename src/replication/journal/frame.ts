@@ -1,6 +1,6 @@
 /**
  * A journal segment file consists of frames. Each has a 64-byte header, a payload, and zero padding
- * to a multiple of eight bytes (docs/internals/formats.md). The frames covered by one sync are
+ * to a multiple of eight bytes. The frames covered by one sync are
  * called a flush group. Three rules let recovery detect faulty writes:
  *
  * - A header's checksum depends on its segment and offset, so a misplaced frame is invalid.

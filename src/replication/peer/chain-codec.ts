@@ -17,7 +17,7 @@ const KINDS: readonly ChainMessage['kind'][] = [
   'fenced',
 ];
 
-/** Encodes a chain replication message as the body of a one-way packet (docs/internals/wire.md). */
+/** Encodes a chain replication message as the body of a one-way packet. */
 export function encodeChainMessage(message: ChainMessage): Uint8Array {
   const entries = message.kind === 'forward' ? message.entries : [];
   const writer = new ByteWriter(entries.reduce((sum, { data }) => sum + data.length + 17, 64));

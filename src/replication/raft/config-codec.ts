@@ -25,10 +25,7 @@ export const EMPTY_CONFIG: Config = {
   members: [],
 };
 
-/**
- * Encodes a configuration for storage in the log, the journal or a snapshot
- * (docs/internals/formats.md).
- */
+/** Encodes a configuration for storage in the log, the journal or a snapshot. */
 export function encodeConfig(config: Config): Uint8Array {
   const writer = new ByteWriter().u8(CONFIG_FORMAT);
   writeNames(writer, config.voters);

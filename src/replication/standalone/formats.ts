@@ -1,7 +1,4 @@
-/**
- * The binary formats of the log entries and state files of `quorlite/raft`. See
- * docs/internals/formats.md.
- */
+/** The binary formats of the log entries and state files of `quorlite/raft`. */
 
 import { checksum } from '../../base/disk/crc.ts';
 import { ByteReader, ByteWriter } from '../../base/pure/bytes.ts';

@@ -1,7 +1,4 @@
-/**
- * Dumps a store to a file and reads it back. All kinds of stores use the same file format; see
- * docs/internals/formats.md.
- */
+/** Dumps a store to a file and reads it back. All kinds of stores use the same file format. */
 
 import { checksum } from '../../../base/disk/crc.ts';
 import type { Disk } from '../../../base/disk/disk.ts';
