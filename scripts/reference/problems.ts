@@ -4,7 +4,7 @@ import { escaped, tableOf } from './markdown.ts';
 
 type Row = readonly [kind: string, definition: ProblemDefinition];
 
-const HEAD = ['kind', 'check', 'what is wrong', 'what to do'];
+const HEAD = ['kind', 'check', 'what is wrong'];
 
 /** Returns docs/reference/problems.md. */
 export function problemsPage(): string {
@@ -14,6 +14,7 @@ export function problemsPage(): string {
     '',
     'A problem is a state that you should act on. ' +
       '[Monitoring](../production/monitoring.md) says where problems appear.',
+    'Each report has the remedy for its case, in `quorlite doctor cluster` and in the log.',
     'No node can see the kinds with a †, so only `status`, `doctor` and the console show them.',
     '',
     '## Errors\n\nAn error needs action now.\n',
@@ -44,13 +45,8 @@ function tablesOf(rows: readonly Row[]): string[] {
   ];
 }
 
-function cellsOf([kind, { isSeenByClient, check, title, remedy }]: Row): string[] {
-  return [
-    `\`${kind}\`${isSeenByClient ? ' †' : ''}`,
-    `\`${check}\``,
-    escaped(title),
-    escaped(remedy),
-  ];
+function cellsOf([kind, { isSeenByClient, check, title }]: Row): string[] {
+  return [`\`${kind}\`${isSeenByClient ? ' †' : ''}`, `\`${check}\``, escaped(title)];
 }
 
 function durationText(seconds: number): string {
