@@ -48,6 +48,7 @@ const LOOK_MS = { usual: 3000, silent: 250 } as const;
 /** The folder under which a node's inventory is noted. No path has it. */
 const EVERYWHERE = '';
 
+/** The SQLite files that each node has had in a folder. */
 const FOLDERS = `CREATE TABLE IF NOT EXISTS application_folders (
   folder TEXT, node TEXT, files TEXT, PRIMARY KEY (folder, node)
 ) STRICT`;

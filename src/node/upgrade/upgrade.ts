@@ -45,6 +45,10 @@ export interface UpgradeParts {
   readonly signal: AbortSignal;
 }
 
+/**
+ * For each node's incarnation, the table has the end of its old log as JSON, or `null` if that log
+ * was damaged. The key `SOURCE` has the incarnation of the source.
+ */
 const CREATE = 'CREATE TABLE IF NOT EXISTS upgrade (key TEXT PRIMARY KEY, value TEXT) STRICT';
 const SOURCE = 'source';
 const PROBE_MS = 2000;

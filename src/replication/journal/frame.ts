@@ -1,7 +1,7 @@
 /**
  * A journal segment file consists of frames. Each has a 64-byte header, a payload, and zero padding
- * to a multiple of eight bytes. The frames covered by one sync are
- * called a flush group. Three rules let recovery detect faulty writes:
+ * to a multiple of eight bytes. The frames covered by one sync are called a flush group. Three
+ * rules let recovery detect faulty writes:
  *
  * - A header's checksum depends on its segment and offset, so a misplaced frame is invalid.
  * - A flush group never contains an aligned 512-byte sector of only zeros. Segments are prefilled

@@ -28,7 +28,11 @@ const IS_NEWLY_DEAD = 'live = 0 AND died IS NULL';
 const lastBefore = (position: string): string => `ino = new.ino AND
     start = (SELECT max(start) FROM extent WHERE ino = new.ino AND start < ${position})`;
 
-/** `database/blobs/rows.ts` reads the first six columns of `blob` by their order. */
+/**
+ * `database/blobs/rows.ts` reads the first six columns of `blob` by their order. `sum` is the
+ * checksum of the blob's tail, and `live` the bytes in its extents. `born` is a log index before
+ * its first extent, and `died` one after its last, or null until a later transaction notes that.
+ */
 const DEFINITIONS = [
   `TABLE blob (
   id TEXT PRIMARY KEY, length INTEGER, sum INTEGER, live INTEGER, born INTEGER, died INTEGER,

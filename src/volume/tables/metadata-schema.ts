@@ -1,6 +1,20 @@
 /**
- * The database that has a volume's names, attributes and bytes. docs/internals/formats.md describes
- * its tables.
+ * The database that has a volume's names, attributes and bytes. Its tables are:
+ *
+ * - `volume`: one `VolumeRow`.
+ * - `inode`: the attributes of `stat`, with times in nanoseconds. With a `token`, a database has
+ *   the content and the size, and `header` has bytes 18, 19, 24 to 27 and 92 to 95 of the file. The
+ *   next tenure deletes an inode without links.
+ * - `entry`: the names in each directory, as bytes.
+ * - `block`: the parts of files. What is missing reads as zeros.
+ * - `cut`: ranges of block ids that count as deleted. They are deleted before any other change.
+ * - `token`: the databases that the volume has made or adopted. One that is `released` is due to be
+ *   dropped. `holder` is the group that a tenure last found in place of the first.
+ * - `position`: see `positions.ts`.
+ * - `naming`: the database name of each path that has had one.
+ * - `xattr`: all extended attributes of an inode. An ACL has the value that Linux gives it.
+ *
+ * `extents.ts`, `application-identity.ts` and `store/last-holder.ts` add further tables.
  */
 
 import { QuorliteError } from '../../base/pure/errors.ts';
