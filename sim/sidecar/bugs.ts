@@ -2,6 +2,8 @@
 
 import type { Bug } from '../cluster/bug.ts';
 
+const INBOX = 'programs/sidecar/cluster/inbox.ts';
+const ORDER = 'programs/sidecar/cluster/order.ts';
 const REPLICA = 'programs/sidecar/replica.ts';
 const SUCCESSION = 'programs/sidecar/active/succession.ts';
 const WITHDRAW = 'programs/sidecar/active/withdraw.ts';
@@ -50,5 +52,25 @@ export const SIDECAR_BUGS: Readonly<Record<string, Bug>> = {
   'sidecar: a row keeps the key of a parent that has lost it': {
     story: 'sidecar/all',
     edits: [['programs/sidecar/rows/merge.ts', 'if (isLost)', 'if (false)']],
+  },
+  'sidecar: a backlog takes one turn': {
+    story: 'sidecar/backlog',
+    edits: [[INBOX, 'turn.length < turnRows && ', '']],
+  },
+  'sidecar: a turn ends within a transaction': {
+    story: 'sidecar/backlog',
+    edits: [[ORDER, '? index : last', '? 0 : last']],
+  },
+  'sidecar: a late seal releases a part of a later transaction': {
+    story: 'src/programs/sidecar/cluster/order.test.ts',
+    edits: [[ORDER, '!isRead(seal, read) && rows', 'seal === null && rows']],
+  },
+  'sidecar: the file counts later turns as applied': {
+    story: 'sidecar/backlog',
+    edits: [['programs/sidecar/replicator.ts', 'const resumed = isLast', 'const resumed = true']],
+  },
+  'sidecar: a restored file goes on with the next turn': {
+    story: 'test/sidecar/backlog.test.ts',
+    edits: [[INBOX, '    this.#unfinished = null;', '']],
   },
 };

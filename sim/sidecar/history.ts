@@ -147,6 +147,8 @@ class History {
       // Pruning relies on no request being a day late.
       delaysRequests: !this.#has.days,
     });
+    // The applications write little, so only a small limit divides what a sidecar applies.
+    if (world.plan.seed % 4 === 3) host.site.options = { transactionRows: 4 };
     this.hosts.push(host);
     return host;
   }

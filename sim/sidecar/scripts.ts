@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { drawQuiet } from '../cluster/draw-plan.ts';
 import { type Story, variant } from '../cluster/story.ts';
 import { temporaryDirectory } from '../common/temporary-directory.ts';
+import { BACKLOG_STORY } from './backlog.ts';
 import { Failover, type FailoverScene, type FailoverScript } from './failover.ts';
 import { GENERATE } from './lines.ts';
 
@@ -29,6 +30,7 @@ export const SIDECAR_STORIES: readonly Story[] = [
   storyOf('sidecar/deposed', sendAfterTakeover),
   storyOf('sidecar/deleted-key', deleteNewestKey),
   storyOf('sidecar/restored-file', restoreActiveFile),
+  BACKLOG_STORY,
 ];
 
 /** A handover waits for the last transaction. */

@@ -48,10 +48,10 @@ export class World implements AsyncDisposable {
   }
 
   /** Adds a simulated machine, and runs `sql` to initialize its database. */
-  add(sql = ''): Site {
+  add(sql = '', clock: Clock = this.#clock): Site {
     const node = String.fromCharCode(97 + this.sites.length);
     const path = join(this.#directory, `${node}.db`);
-    const site = new Site({ path, node, shards: this.shards, clock: this.#clock });
+    const site = new Site({ path, node, shards: this.shards, clock });
     this.sites.push(site);
     site.app.exec(sql);
     return site;

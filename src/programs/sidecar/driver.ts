@@ -145,6 +145,7 @@ export class Driver {
     const shards = [...replicator.applied.keys()].filter((shard) => !this.#quiet.has(shard));
     if (shards.length === 0 || !replicator.isReady) return false;
     const isBusy = await replicator.receive(shards);
+    if (replicator.inbox.unfinished !== null) return true;
     for (const shard of shards) {
       this.#quiet.add(shard);
       const wait = replicator.wait(shard);

@@ -2,14 +2,16 @@ import { hasCode, QuorliteError } from '../../base/pure/errors.ts';
 import { sleep } from '../../base/system/waiting.ts';
 import { Succession } from './active/succession.ts';
 import type { Choices } from './cluster/choices.ts';
-import { SCHEMA, SETTINGS } from './cluster/layout.ts';
-import { type Held, release, resumeFrom } from './cluster/order.ts';
+import { type Delivery, Inbox } from './cluster/inbox.ts';
+import { SETTINGS } from './cluster/layout.ts';
+import { resumeFrom } from './cluster/order.ts';
 import { Settings } from './cluster/settings.ts';
 import type { Shards } from './cluster/shards.ts';
 import { type Received, Store } from './cluster/store.ts';
 import type { AppFile } from './file/app-file.ts';
-import { WAITING } from './file/layout.ts';
 import { FileReplica, type ReplicaOptions } from './replica.ts';
+import { Barrier, endsOf, resolveNext } from './resolving.ts';
+import { BATCH } from './rows/outbox.ts';
 import type { Key, Row } from './rows/row.ts';
 import { calendarOf } from './rows/version.ts';
 import { scanNext } from './scanning.ts';
@@ -54,6 +56,7 @@ export class Replicator {
    */
   applied: readonly number[] = [];
   revisions: readonly Revision[] = [];
+  readonly inbox: Inbox = new Inbox();
   readonly store: Store;
   readonly settings: Settings;
   readonly options: ReplicatorOptions;
@@ -61,8 +64,6 @@ export class Replicator {
   readonly succession: Succession = new Succession(this);
   readonly #file: AppFile;
   readonly #shards: Shards;
-  /** Received rows that wait for the rest of their transaction, or for earlier ones. */
-  #held: readonly Held[] = [];
   /** The tables whose drop has been delayed once, by id. */
   readonly #dropped = new Set<number>();
   /** Schema changes proposed to the cluster. They are resent until the cluster responds. */
@@ -74,12 +75,7 @@ export class Replicator {
   #rowsMax: number;
   #copying: { readonly object: number; readonly shard: number; readonly after: Key | null } | null =
     null;
-  /**
-   * A received row that violates a constraint is set aside, and retried after the local file has
-   * caught up with the cluster. This array holds, for each shard, the log index that the file must
-   * reach before the retry. Null if no retry is pending.
-   */
-  #barrier: number[] | null = null;
+  readonly #barrier = new Barrier();
 
   constructor(file: AppFile, shards: Shards, options: ReplicatorOptions) {
     this.replica = new FileReplica(file, options);
@@ -114,13 +110,15 @@ export class Replicator {
     }
     if (this.replica.mayBeRestored && this.replica.role !== 'peer') this.applied = [];
     if (this.replica.mayBeRestored && this.applied.length > 0) {
-      [this.applied, this.#held] = [this.#file.get('applied'), []];
-      [this.#copying, this.#barrier] = [null, null];
+      this.#readFrom(this.#file.get('applied'));
+      this.#barrier.clear();
     }
     this.replica.mayBeRestored = false;
     if (this.#file.clock.now() >= this.#retryAt) this.#mayLackRevisions = true;
     if (this.applied.length > 0) return;
-    [this.revisions, this.#proposals, this.#held, this.#barrier] = [[], [], [], null];
+    [this.revisions, this.#proposals] = [[], []];
+    this.#barrier.clear();
+    this.inbox.clear();
     this.#mayLackRevisions = true;
     this.upkeep = new Upkeep(this);
     this.replica.scan();
@@ -194,7 +192,7 @@ export class Replicator {
 
   /** Records in the local SQLite file which changes have been sent and received so far. */
   async save(): Promise<void> {
-    const applied = resumeFrom(this.applied, this.#held);
+    const applied = this.inbox.resumeFrom(this.applied);
     if (this.isReady) await this.replica.merge(() => this.#file.set('applied', applied));
   }
 
@@ -241,72 +239,41 @@ export class Replicator {
   }
 
   /**
-   * Fetches the next transactions from `shards` and applies them to the local file. Records how far
-   * each shard's log has been applied.
+   * Applies the next turn of received transactions to the local file, after fetching more from
+   * `shards` if none is left. Records how far each shard's log has been applied.
    */
   async receive(shards: readonly number[]): Promise<boolean> {
     if (!this.isReady) return false;
-    const { role } = this.replica;
-    const sender = role === 'writer' ? null : this.replica.collector.sender;
-    const applied = [...this.applied];
-    const batches: Received[] = [];
-    for (const shard of shards) {
-      const after = applied[shard] ?? 0;
-      try {
-        const batch = await this.store.receive(shard, { after, sender });
-        if (batch.tenure !== null && !this.succession.observe(batch.tenure)) {
-          this.reconnect();
-          return true;
-        }
-        // The method `resolve` waits for the log entry with index `#barrier[shard]`. That entry may
-        // never arrive, because a shard sends only entries that change rows. So when the shard has
-        // nothing more to send, end the wait by setting the index to 0.
-        if (batch.isCaughtUp && this.#barrier !== null) this.#barrier[shard] = 0;
-        applied[shard] = batch.through;
-        batches.push(batch);
-      } catch (error) {
-        if (!hasCode(error, 'not-kept')) throw error;
-        const index = await this.store.prepare(shard);
-        // The changes that are gone may have begun another tenure.
-        if (!(await this.succession.keepsRole())) return true;
-        if (role === 'writer') this.applied = this.applied.with(shard, index);
-        else await this.#beginCopy(resumeFrom(this.applied, this.#held).with(shard, index));
-        return true;
-      }
-    }
-    const sinceMs = this.#file.clock.now();
-    // While this node works through a backlog, the rest of a transaction may be in it.
-    const older = batches.some(({ isFull }) => isFull)
-      ? this.#held.map((one) => ({ ...one, sinceMs }))
-      : this.#held;
-    const parts = batches.flatMap((batch) => batch.parts.map((part) => ({ ...part, sinceMs })));
-    // No part from before the first tenure will be sealed any more.
-    const nowMs = role === 'peer' ? sinceMs : Infinity;
-    const { rows, held, overdue } = release([...older, ...parts], applied, nowMs);
-    if (batches.some(({ news }) => news.has(SETTINGS))) await this.#readSettings();
-    const hasMoved = applied.join() !== this.applied.join();
-    if (rows.length > 0 && !(await this.#apply(rows, resumeFrom(applied, held)))) return true;
-    [this.applied, this.#held] = [applied, held];
+    const delivery = this.inbox.unfinished ?? (await this.#read(shards));
+    if (delivery === null) return true;
+    const { turns, through, held, overdue, hasRevisions } = delivery;
+    const [rows = []] = turns;
+    const isLast = turns.length <= 1;
+    const resumed = isLast ? resumeFrom(through, held) : this.inbox.resumeFrom(this.applied);
+    if (rows.length > 0 && !(await this.#apply(rows, resumed))) return true;
+    this.inbox.onTurn(delivery);
+    const writtenMs = calendarOf(rows.at(-1)?.time ?? 0n);
+    if (writtenMs > 0) this.counts.delayMs = Math.round(this.#file.clock.calendar() - writtenMs);
+    if (!isLast) return true;
+    const hasMoved = through.join() !== this.applied.join();
+    this.applied = through;
     for (const node of overdue)
       this.options.warn(
         `Applied a transaction of node ${node} in part: its rows in other shards are overdue`,
       );
-    this.#mayLackRevisions ||= role !== 'writer' && batches.some(({ news }) => news.has(SCHEMA));
-    const writtenMs = calendarOf(rows.at(-1)?.time ?? 0n);
-    if (writtenMs > 0) this.counts.delayMs = Math.round(this.#file.clock.calendar() - writtenMs);
+    this.#mayLackRevisions ||= this.replica.role !== 'writer' && hasRevisions;
     return hasMoved;
   }
 
   /** Receives all that the cluster has now. Returns false if other steps must run first. */
   async catchUp(): Promise<boolean> {
-    const barrier = await Promise.all(this.applied.map((_, shard) => this.store.catchUp(shard)));
-    this.#barrier = barrier;
-    const behind = (): number[] =>
-      barrier.flatMap((index, shard) => (index > (this.applied[shard] ?? 0) ? [shard] : []));
+    this.#barrier.set(await endsOf(this));
+    const behind = (): readonly number[] => this.#barrier.behind(this.applied);
     const mayGoOn = (): boolean => this.isReady && this.incomplete.length === 0;
     while (mayGoOn() && behind().length > 0 && (await this.receive(behind())));
-    this.#barrier = null;
-    return mayGoOn() && behind().length === 0;
+    const isLevel = mayGoOn() && behind().length === 0;
+    this.#barrier.clear();
+    return isLevel;
   }
 
   /** Copies one batch of rows from the cluster into a local table that may have missed changes. */
@@ -318,7 +285,7 @@ export class Replicator {
     const rows = await this.store.page(shard, { object, after });
     const last = rows.at(-1);
     if (last !== undefined) {
-      if (await this.#apply(rows, resumeFrom(this.applied, this.#held)))
+      if (await this.#apply(rows, this.inbox.resumeFrom(this.applied)))
         this.#copying = { object, shard, after: last.key };
     } else if (shard + 1 < this.applied.length)
       this.#copying = { object, shard: shard + 1, after: null };
@@ -350,36 +317,8 @@ export class Replicator {
    * Tries again to apply the received rows that were set aside because they violated a constraint.
    * Before that, it applies the outstanding changes of all shards to the local file.
    */
-  async resolve(): Promise<boolean> {
-    const file = this.#file;
-    if (!this.isReady || this.replica.role !== 'peer') return false;
-    if (file.number(`SELECT 1 FROM ${WAITING} LIMIT 1`) === 0) return false;
-    // Skip tables that have a unique index on this node but not on the others. A uniqueness
-    // conflict is resolved by deleting a row on all nodes. That would be wrong here, because the
-    // row is valid on the nodes without the index.
-    const { tables, disputed } = this.replica;
-    const slots = [...tables.values()].map(({ tracked }) => tracked.slot);
-    const isDecidable = `slot IN (${slots.filter((slot) => !disputed.includes(slot)).join()})`;
-    if (
-      file.number(`SELECT 1 FROM ${WAITING} WHERE ${isDecidable} LIMIT 1`) === 0 ||
-      this.incomplete.length > 0
-    )
-      return false;
-    if (this.#barrier === null) {
-      const barrier = await Promise.all(this.applied.map((_, shard) => this.store.catchUp(shard)));
-      await file.write(() => file.exec(`UPDATE ${WAITING} SET is_due = ${isDecidable}`));
-      this.#barrier = barrier;
-    }
-    const behind = this.#barrier.flatMap((index, shard) =>
-      index > (this.applied[shard] ?? 0) ? [shard] : [],
-    );
-    if (behind.length > 0) await this.receive(behind);
-    else if (
-      (await this.replica.merge((merge) => merge.resolve(this.replica.tables))) &&
-      file.number(`SELECT 1 FROM ${WAITING} WHERE is_due AND ${isDecidable} LIMIT 1`) === 0
-    )
-      this.#barrier = null;
-    return true;
+  resolve(): Promise<boolean> {
+    return resolveNext(this, this.#barrier);
   }
 
   /** Reports to the cluster, prunes, and looks for orphans, when these are due. */
@@ -401,6 +340,49 @@ export class Replicator {
       if (!hasCode(error, 'sql') || (await this.succession.keepsRole())) throw error;
     });
     this.#proposals = [];
+  }
+
+  /** Fetches the next transactions. Returns null if the file needs a copy or another role first. */
+  async #read(shards: readonly number[]): Promise<Delivery | null> {
+    const { role } = this.replica;
+    const sender = role === 'writer' ? null : this.replica.collector.sender;
+    const applied = [...this.applied];
+    const batches: Received[] = [];
+    for (const shard of shards) {
+      const after = applied[shard] ?? 0;
+      try {
+        const batch = await this.store.receive(shard, { after, sender });
+        if (batch.tenure !== null && !this.succession.observe(batch.tenure)) {
+          this.reconnect();
+          return null;
+        }
+        if (batch.isCaughtUp) this.#barrier.onCaughtUp(shard);
+        applied[shard] = batch.through;
+        batches.push(batch);
+      } catch (error) {
+        if (!hasCode(error, 'not-kept')) throw error;
+        const index = await this.store.prepare(shard);
+        // The changes that are gone may have begun another tenure.
+        if (!(await this.succession.keepsRole())) return null;
+        if (role === 'writer') this.applied = this.applied.with(shard, index);
+        else await this.#beginCopy(this.inbox.resumeFrom(this.applied).with(shard, index));
+        return null;
+      }
+    }
+    if (batches.some(({ news }) => news.has(SETTINGS))) await this.#readSettings();
+    return this.inbox.deliveryOf(batches, {
+      through: applied,
+      nowMs: this.#file.clock.now(),
+      isPeer: role === 'peer',
+      turnRows: Math.min(BATCH.rows, this.options.transactionRows),
+    });
+  }
+
+  /** Makes reading continue after other log indexes. */
+  #readFrom(applied: readonly number[]): void {
+    this.applied = applied;
+    this.inbox.clear();
+    this.#copying = null;
   }
 
   /**
@@ -467,7 +449,7 @@ export class Replicator {
       this.#file.set('applied', applied);
       this.#file.set('lacksLineages', false);
     });
-    [this.applied, this.#held, this.#copying] = [applied, [], null];
+    this.#readFrom(applied);
   }
 
   /** Reads the settings. If they affect the schema, it is compared again. */
