@@ -1,20 +1,27 @@
-"""An application that knows nothing of quorlite: application.py FILE NAME.
+"""An application that knows nothing of quorlite: application.py FILE NAME [QUOTA].
 
 It writes until its standard input ends, and then prints its committed transactions as JSON.
+After QUOTA transactions without any input, it waits for input.
 """
 import json
+import os
 import random
 import select
 import sqlite3
 import sys
 import time
 
-path, name = sys.argv[1:]
-# A sidecar applies the writes of an outage in one transaction. On a busy machine, the outage and
-# that transaction both last longer, so the timeout is that of the test's other waits.
-db = sqlite3.connect(path, timeout=120)
+path, name = sys.argv[1:3]
+quota = int(sys.argv[3]) if len(sys.argv) > 3 else sys.maxsize
+db = sqlite3.connect(path)
 committed = []
-while not select.select([sys.stdin], [], [], 0.005)[0]:
+left = quota
+while True:
+    if select.select([sys.stdin], [], [], 0.005 if left > 0 else None)[0]:
+        if not os.read(sys.stdin.fileno(), 4096):
+            break
+        left = quota
+    left -= 1
     id = f"{name}-{len(committed)}"
     key = random.randrange(200)
     start = time.time() * 1000

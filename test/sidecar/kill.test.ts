@@ -12,8 +12,15 @@ import { STABLE_LEADER } from '../fault/cluster.ts';
 import { NatsServer } from '../fault/nats.ts';
 import { contentOf, rowsOf } from './content.ts';
 import { fileOf, Machines, statusWhen } from './machines.ts';
+import { PYTHON_APPLICATION, PYTHON_TABLES } from './python.ts';
 
 const WRITE_MS = 1000 * Number(process.env['WRITE_SECONDS'] ?? 3);
+
+/**
+ * The most transactions that a program writes in one outage. They arrive as one, so a long outage
+ * on a slow machine would reach the limit that busy-timeout.test.ts has as an expected failure.
+ */
+const OUTAGE_TRANSACTIONS = 500;
 
 /**
  * A transaction committed by application.py. `start` and `end` are wall-clock times in ms. SQLite
@@ -35,11 +42,8 @@ interface Transaction {
 for (const shards of [1, 3]) {
   test(`no application write is lost when sidecars are killed (${shards} shards)`, async (t) => {
     await using nats = await NatsServer.start();
-    await using machines = await Machines.start(
-      `CREATE TABLE entry (id TEXT PRIMARY KEY, amount);
-       CREATE TABLE shared (key INTEGER PRIMARY KEY, id)`,
-      [...STABLE_LEADER, '--shards', String(shards), '--sink', `${nats.url}/app`],
-    );
+    const args = [...STABLE_LEADER, '--shards', String(shards), '--sink', `${nats.url}/app`];
+    await using machines = await Machines.start(PYTHON_TABLES, args);
     const committed = await writeAndKill(t, machines);
     await machines.converged();
     const hashes = machines.apps.map((app) =>
@@ -81,11 +85,14 @@ for (const shards of [1, 3]) {
 
 async function writeAndKill(t: TestContext, { cluster }: Machines): Promise<readonly Committed[]> {
   const programs = cluster.nodes.map(({ spec }) =>
-    spawn('python3', [`${import.meta.dirname}/application.py`, fileOf(spec), spec.id], {
+    spawn('python3', [PYTHON_APPLICATION, fileOf(spec), spec.id, String(OUTAGE_TRANSACTIONS)], {
       stdio: ['pipe', 'pipe', 'inherit'],
     }),
   );
   const outputs = Promise.all(programs.map(({ stdout }) => json(stdout) as Promise<Committed[]>));
+  const renewQuotas = (): void => {
+    for (const { stdin } of programs) stdin.write('\n');
+  };
   try {
     let kills = 0;
     for (const end = performance.now() + WRITE_MS; kills < 2 || performance.now() < end; kills++) {
@@ -93,8 +100,10 @@ async function writeAndKill(t: TestContext, { cluster }: Machines): Promise<read
         await statusWhen(url, (now) => now.sent_rows > 0 && now.received_rows > 0);
       const { at } = await cluster.leader();
       const victims = [[at], [at, (at + 1) % 3], [(at + 2) % 3], [at], [0, 1, 2]][kills % 5] ?? [];
+      renewQuotas();
       await cluster.kill(...victims);
       await cluster.restart(...victims);
+      renewQuotas();
     }
     t.diagnostic(`${kills} rounds of kill -9`);
   } finally {
