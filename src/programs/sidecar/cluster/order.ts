@@ -6,7 +6,7 @@
 //
 // A request that has timed out can arrive after later ones. So a seal is void if rows of its sender
 // that still wait lie between the write that it names and itself. An attempt after a failure may
-// have such rows before it, and therefore seals with an empty part, after it has written all others.
+// have such rows before it, so it seals with an empty part, after it has written all others.
 
 import type { Row } from '../rows/row.ts';
 
