@@ -4,37 +4,22 @@
 // `npm run build:packages` on them. It needs root, and `platforms-install`.
 
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
-import fs from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { promisify } from 'node:util';
 
 import { ROOT } from '../../scripts/root.ts';
-import { DOWNLOADS } from '../platforms/platform.ts';
-import { checkingScript, PROC_CHECKS } from '../platforms/system-uses.ts';
 import { sh } from '../volume/volume-test.ts';
+import {
+  boot,
+  copySystem,
+  HEAD,
+  KERNEL_OPTIONS,
+  OPERATOR_SERVICE,
+  QEMU_OPTIONS,
+  QEMU_WITH_SYSTEMD,
+} from './virtual-machine.ts';
 
 const PACKAGES = process.env.PACKAGES ?? join(ROOT, 'build/packages');
-
-/** This limit only ends a machine that hangs. */
-const BOOT_MS = 20 * 60_000;
-
-const QEMU_OPTIONS = `-accel tcg -m 2048 -nodefaults -nic none -display none -serial stdio \
-  -no-reboot -drive file=disk,format=raw,if=virtio,cache=unsafe`;
-
-const KERNEL_OPTIONS = 'quiet mitigations=off no_timer_check cryptomgr.notests panic=-1';
-
-/** Begins a guest's script, which reports facts with `fact NAME VALUE`. */
-const HEAD = `#!/bin/sh
-set -e
-export PATH=/usr/bin:/usr/sbin HOME=/var/tmp
-fact() { echo "FACT $*."; }
-describe_kernel() {
-  fact kernel "$(uname -r)"
-  fact lacking "$(set +e; exec 2> /dev/null; ${checkingScript(PROC_CHECKS)})"
-}`;
 
 /** Each start adds a line, and then says so in the journal. */
 const APPLICATION = `#!/bin/sh
@@ -61,11 +46,6 @@ fact lines $(cat /srv/app/data/lines)
 fact restarts "$(systemctl show --value -p NRestarts quorlite)"
 quorlite app status`;
 
-const OPERATOR_UNIT = `[Service]
-ExecStart=/operator
-StandardOutput=tty
-TTYPath=/dev/ttyS0`;
-
 for (const { system, kernel } of [
   { system: 'debian-12', kernel: /^6\.1\./ },
   { system: 'debian-13', kernel: /^6\.12\./ },
@@ -75,16 +55,12 @@ for (const { system, kernel } of [
       operator: OPERATOR,
       'srv/app/start': APPLICATION,
       'srv/app/data/lines': 'old',
-      'etc/systemd/system/operator.service': OPERATOR_UNIT,
+      ...OPERATOR_SERVICE,
     });
     await sh(folder.path, `cp '${PACKAGES}'/*_amd64.deb system; mkfs.ext4 -q -d system disk 4G`);
-    const qemu = `qemu-system-x86_64 -cpu Westmere ${QEMU_OPTIONS} \
-      -kernel system/boot/vmlinuz-* -initrd system/boot/initrd.img-* \
-      -append '${KERNEL_OPTIONS} console=ttyS0 root=/dev/vda rw \
-        systemd.wants=operator.service systemd.mask=serial-getty@ttyS0.service'`;
     for (const lines of ['old start', 'old start start']) {
       const expected = { lacking: '', type: 'fuse.quorlite', lines, restarts: '0' };
-      const version = await boot(folder.path, qemu, expected);
+      const version = await boot(folder.path, QEMU_WITH_SYSTEMD, expected);
       assert.match(version, kernel);
       t.diagnostic(`Linux ${version}: ${lines}`);
     }
@@ -136,28 +112,3 @@ test('the executable for arm64 runs a volume with pages of 16 KiB', async (t) =>
   });
   t.diagnostic(`Linux ${version}`);
 });
-
-/** Returns a temporary folder whose subfolder `system` has a downloaded system and these files. */
-async function copySystem(name: string, files: Readonly<Record<string, string>>) {
-  const source = join(DOWNLOADS, `vm-${name}`);
-  assert(fs.existsSync(source), 'This test needs test/services/platforms-install');
-  const folder = fs.mkdtempDisposableSync(join(tmpdir(), 'quorlite-vm-'));
-  await sh(folder.path, `cp -a '${source}' system`);
-  for (const [path, text] of Object.entries(files)) {
-    const file = join(folder.path, 'system', path);
-    fs.mkdirSync(join(file, '..'), { recursive: true });
-    fs.writeFileSync(file, `${text}\n`, { mode: text.startsWith('#!') ? 0o755 : 0o644 });
-  }
-  return folder;
-}
-
-/** Runs a machine until it is off, checks its facts, and returns the version of its kernel. */
-async function boot(cwd: string, qemu: string, expected: Record<string, string>): Promise<string> {
-  const words = ['-c', `exec ${qemu} < /dev/null > console`];
-  await promisify(execFile)('sh', words, { cwd, timeout: BOOT_MS });
-  const output = fs.readFileSync(join(cwd, 'console'), 'utf8');
-  const facts = output.matchAll(/FACT (\S+) (.*)\./g).map(([, name, value]) => [name, value]);
-  const { kernel, ...others } = Object.fromEntries(facts);
-  assert.deepEqual(others, expected, output);
-  return kernel;
-}
