@@ -1,11 +1,13 @@
 // Tier: service
 
-// The files of `npm run build:packages`. It needs x64, and the emulator of `platforms-install`.
+// The files of `npm run build:packages`. It needs x64, and the emulators of `platforms-install`.
 
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { test } from 'node:test';
 
 import { ROOT } from '../../scripts/root.ts';
 import { isolatedTest, run } from '../fault/isolated.ts';
@@ -14,6 +16,7 @@ import { MOUNTS, sh } from '../volume/volume-test.ts';
 
 const PACKAGES = join(ROOT, 'build/packages');
 const EMULATOR = join(DOWNLOADS, 'arm64/emulate');
+const X64_EMULATOR = join(DOWNLOADS, 'emulator-x64/usr/bin/qemu-x86_64-static');
 
 /** The kernel cannot start the arm64 file, so `process.execPath` must name the emulating script. */
 const EMULATE = `echo "process.execPath = '$PWD/emulated'" > exec-path.cjs
@@ -60,4 +63,19 @@ isolatedTest({
     assert.equal(run('sh', '-ec', emulated, root.path), '1 2\n');
     assert.equal(await sh(root.path, `x64/quorlite ${START}`), '1 2 3');
   },
+});
+
+test("on QEMU's default processor, a node names what is lacking and the remedy", async () => {
+  using root = mkdtempDisposableSync(join(tmpdir(), 'quorlite-packages-'));
+  await sh(root.path, `tar -xf '${PACKAGES}/quorlite-linux-x64.tar.gz' quorlite`);
+  const words = ['-cpu', 'qemu64', 'quorlite', 'serve', '--data', 'node', '--http', '127.0.0.1:0'];
+  const { status, stderr } = spawnSync(X64_EMULATOR, words, {
+    cwd: root.path,
+    env: { CACHE_DIRECTORY: join(root.path, 'cache'), QUORLITE_MACHINE: 'none' },
+    encoding: 'utf8',
+    timeout: 10 * 60_000,
+    killSignal: 'SIGKILL',
+  });
+  assert.match(stderr, /this processor lacks SSE4\.1.*x86-64-v2 or host/s);
+  assert.equal(status, 1);
 });
