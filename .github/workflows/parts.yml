@@ -43,7 +43,7 @@ jobs:
           go-version: stable
           cache-dependency-path: test/long-run/porcupine/go.sum
       - uses: mamba-org/setup-micromamba@v2
-        if: matrix.name == 'services'
+        if: matrix.name == 'services' || matrix.name == 'packages'
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none

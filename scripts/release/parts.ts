@@ -17,7 +17,10 @@ export interface ReleasePart {
 }
 
 /** The tests of services that need only emulators and the packages. */
-const EMULATED = /^test\/services\/(?:image|platforms|packages|virtual-machines)\.test\.ts$/;
+const EMULATED = /^test\/services\/(?:cgroup-v2|image|platforms|packages|virtual-machines)\.test/;
+
+/** Those of them that run the image for Kubernetes. The others run the executables. */
+const FROM_IMAGE = /^test\/services\/(?:cgroup-v2|image)\./;
 
 /** The tests of services that start the test cluster of Kubernetes, or limit a node's memory. */
 const ON_CGROUP_V1 = /^test\/services\/(?:kubernetes\/(?!csi-|helm)|volumes\/small-machine)/;
@@ -102,7 +105,7 @@ function serviceParts(files: readonly string[], names: NamedPaths): ReleasePart[
       part(`platforms/${shortNameOf(path)}`, `npm test -- --ci ${path}`, {
         inputs: inputsOfTests([path], names),
         needs: [
-          shortNameOf(path) === 'image' ? 'packages/oci' : 'packages/executables',
+          FROM_IMAGE.test(path) ? 'packages/oci' : 'packages/executables',
           'install/platforms',
         ],
       }),
