@@ -18,6 +18,9 @@ const PACKAGES = join(ROOT, 'build/packages');
 const EMULATOR = join(DOWNLOADS, 'arm64/emulate');
 const X64_EMULATOR = join(DOWNLOADS, 'emulator-x64/usr/bin/qemu-x86_64-static');
 
+/** QEMU runs the executable through its loader, as `arm64/emulate` does. */
+const X64_LOADER = '/lib64/ld-linux-x86-64.so.2';
+
 /** The kernel cannot start the arm64 file, so `process.execPath` must name the emulating script. */
 const EMULATE = `echo "process.execPath = '$PWD/emulated'" > exec-path.cjs
 cat > emulated <<END
@@ -68,8 +71,8 @@ isolatedTest({
 test("on QEMU's default processor, a node names what is lacking and the remedy", async () => {
   using root = mkdtempDisposableSync(join(tmpdir(), 'quorlite-packages-'));
   await sh(root.path, `tar -xf '${PACKAGES}/quorlite-linux-x64.tar.gz' quorlite`);
-  const words = ['-cpu', 'qemu64', 'quorlite', 'serve', '--data', 'node', '--http', '127.0.0.1:0'];
-  const { status, stderr } = spawnSync(X64_EMULATOR, words, {
+  const serve = ['./quorlite', 'serve', '--data', 'node', '--http', '127.0.0.1:0'];
+  const { status, stderr } = spawnSync(X64_EMULATOR, ['-cpu', 'qemu64', X64_LOADER, ...serve], {
     cwd: root.path,
     env: { CACHE_DIRECTORY: join(root.path, 'cache'), QUORLITE_MACHINE: 'none' },
     encoding: 'utf8',
