@@ -65,6 +65,8 @@ export class LiveState implements BaseFile {
   #unfinished: Unfinished | null = null;
   /** The head of `main.state`, if the next checkpoint may append to that file. */
   #head: StateHead | null = null;
+  /** The sum of `mark`, while the pages of a later checkpoint move into `main.db`. */
+  #sumOfMark: number | null = null;
 
   constructor(directory: StateDirectory, found: Recovered) {
     this.#directory = directory;
@@ -74,6 +76,10 @@ export class LiveState implements BaseFile {
 
   get pageCount(): number {
     return this.sums.pageCount;
+  }
+
+  get sum(): number {
+    return this.#sumOfMark ?? this.sums.sum;
   }
 
   read(page: number, into: Uint8Array, at: number): void {
@@ -199,12 +205,14 @@ export class LiveState implements BaseFile {
     next.log?.close();
     this.sums.adopt(next.sums, Math.min(this.pageCount, next.sums.pageCount));
     this.mark = next.mark;
+    this.#sumOfMark = null;
     this.#head = next.head;
     this.#unfinished = null;
     return next.mark;
   }
 
   *#moveLog(log: DiskFile, next: PageSums, main: DiskFile): Task<void> {
+    this.#sumOfMark = this.sum;
     try {
       yield* moveLog(log, next, { main, sums: this.sums }, this.#directory.clock);
     } catch (error) {
@@ -231,6 +239,7 @@ export class LiveState implements BaseFile {
     this.#main = main;
     this.#pages = new StoredPages(main, this.sums);
     this.mark = mark;
+    this.#sumOfMark = null;
     this.problem = null;
     this.sums.adopt(sums, 0);
   }

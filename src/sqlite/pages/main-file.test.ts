@@ -27,6 +27,26 @@ import {
 const MAIN = `${DIRECTORY}/main.db`;
 const IMAGES = someImages(1, 13);
 
+/** Opens a file, and from then on calls `look` before and after each step of its tasks. */
+function openWatched(disk: MemoryDisk, look: (main: MainFile) => void): MainFile {
+  let main: MainFile | null = null;
+  const watched: Clock = {
+    now: () => clock.now(),
+    calendar: () => clock.calendar(),
+    after: (delayMs, fire) => clock.after(delayMs, fire),
+    soon: (run) => clock.soon(run),
+    defer: (run) =>
+      clock.defer(() => {
+        if (main !== null) look(main);
+        run();
+        if (main !== null) look(main);
+      }),
+  };
+  const place = { disk, clock: watched, path: DIRECTORY };
+  main = settle<MainFile>((done) => MainFile.open(place, done));
+  return main;
+}
+
 test('MainFile.checkpoint() writes a standard SQLite file whose content survives reopening', () => {
   const disk = stateDisk();
   const versions = new RecordedVersions(IMAGES);
@@ -64,24 +84,22 @@ test('MainFile.checkpoint() preserves pages for readers of the previous version'
   const disk = stateDisk();
   const versions = new RecordedVersions(IMAGES);
   let version = 0;
-  let look = (): void => {};
-  const watched: Clock = {
-    now: () => clock.now(),
-    calendar: () => clock.calendar(),
-    after: (delayMs, fire) => clock.after(delayMs, fire),
-    soon: (run) => clock.soon(run),
-    defer: (run) =>
-      clock.defer(() => {
-        look();
-        run();
-        look();
-      }),
-  };
-  const place = { disk, clock: watched, path: DIRECTORY };
-  const main = settle<MainFile>((done) => MainFile.open(place, done));
-  look = () => checkOldPages(main, versions, versions.onMain);
+  const main = openWatched(disk, (one) => checkOldPages(one, versions, versions.onMain));
   for (; version < IMAGES.length - 1; version++) save(main, versions, version + 1);
   assert.equal(checkPages(main, versions), version);
+});
+
+test('MainFile.sum belongs to MainFile.mark at each step of a checkpoint', () => {
+  const versions = new RecordedVersions(IMAGES);
+  const sums = new Map<number | undefined, number>();
+  const main = openWatched(stateDisk(), ({ mark, sum }) => {
+    assert.equal(sum, sums.get(mark?.index) ?? sum, `the sum of checkpoint ${mark?.index}`);
+    sums.set(mark?.index, sum);
+  });
+  for (let version = 1; version < IMAGES.length; version++) {
+    save(main, versions, version);
+    assert.equal(main.sum, main.sums.sum);
+  }
 });
 
 test('MainFile.checkpoint() works again after the disk was full at any of its calls', () => {

@@ -133,9 +133,9 @@ export class MainFile implements BaseFile {
     return this.#state.sums;
   }
 
-  /** The checksum of the checksums of all pages. */
+  /** The checksum of all pages' checksums at `mark`, even during the next checkpoint. */
   get sum(): number {
-    return this.#state.sums.sum;
+    return this.#state.sum;
   }
 
   read(page: number, into: Uint8Array, at: number): void {
