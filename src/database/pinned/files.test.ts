@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { MemoryDisk } from '../../base/disk/memory-disk.ts';
+import { encodeStateFile } from '../../base/disk/state-file.ts';
 import { finished } from '../../base/disk/task.ts';
 import { decodeText, encodeText } from '../../base/pure/bytes.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
@@ -21,10 +22,12 @@ const NOTE: PinNote = { kind: 'state', group: 5, index: 21, positions: { x: 3, y
 /** Later releases must read these. */
 const GOLDEN = {
   '5.json':
-    String.raw`{"format":1,"id":5,"name":"a","lineage":2,"begins":7,` +
-    String.raw`"settings":"{\"volume\":\"v\"}","jumps":[[8,20]],"anchor":5}`,
-  '2.note': '{"format":1,"kind":"state","group":5,"index":21,"positions":{"x":3,"y":null}}',
-  '3.note': '{"format":1,"kind":"given up"}',
+    '{"format":1,"sum":42864292,"state":{"id":5,"name":"a","lineage":2,"begins":7,' +
+    '"settings":"{\\"volume\\":\\"v\\"}","jumps":[[8,20]],"anchor":5}}\n',
+  '2.note':
+    '{"format":1,"sum":578476097,' +
+    '"state":{"kind":"state","group":5,"index":21,"positions":{"x":3,"y":null}}}\n',
+  '3.note': '{"format":1,"sum":3110423088,"state":{"kind":"given up"}}\n',
 };
 
 const CHECKPOINT = { 'main.db': 'pages', 'main.state': 'state' };
@@ -62,7 +65,7 @@ test('PinnedFiles deletes the files without a row, without an anchor, or with da
     ...GOLDEN,
     '4.note': '{"format":1,"ki',
     '6.db': 'no row',
-    '7.json': JSON.stringify({ format: 1, ...ROW, id: 7, anchor: 6 }),
+    '7.json': decodeText(encodeStateFile(1, { ...ROW, id: 7, anchor: 6 })),
     '7.db': 'no anchor',
     '8.json': '',
     '8.db': 'a damaged row',
@@ -70,6 +73,16 @@ test('PinnedFiles deletes the files without a row, without an anchor, or with da
   });
   assert.deepEqual([...open(disk).rows.keys()], [5]);
   assert.deepEqual(textsIn(disk), GOLDEN);
+});
+
+test('PinnedFiles takes no row or note in which a single byte has changed', () => {
+  for (const [name, text] of Object.entries(GOLDEN))
+    for (let at = 0; at < text.length; at++) {
+      const flipped = String.fromCharCode(text.charCodeAt(at) ^ 1);
+      const damaged = text.slice(0, at) + flipped + text.slice(at + 1);
+      const { rows, notes } = open(diskWith('/data/pinned', { [name]: damaged }));
+      assert.deepEqual([...rows, ...notes], [], damaged);
+    }
 });
 
 test('PinnedFiles deletes the copy that a crash has interrupted', () => {

@@ -7,9 +7,9 @@
 import type { Disk } from '../../base/disk/disk.ts';
 import { checkFreeSpace, fileBytes, FREE_BYTES } from '../../base/disk/free-space.ts';
 import { parentOf, replaceFileSoon } from '../../base/disk/replace-file.ts';
+import { decodeStateFile, encodeStateFile } from '../../base/disk/state-file.ts';
 import { directorySynced, pause, synced, type Task } from '../../base/disk/task.ts';
 import { must } from '../../base/pure/assert.ts';
-import { decodeText, encodeText } from '../../base/pure/bytes.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
@@ -189,20 +189,12 @@ export class PinnedFiles {
     if (!disk.exists(this.path)) disk.makeDirectory(this.path);
     // An earlier process may have made the folder without a sync.
     if (this.rows.size + this.notes.size === 0) yield directorySynced(disk, parentOf(this.path));
-    const text = JSON.stringify({ format: FORMAT, ...value });
-    yield* replaceFileSoon(disk, `${this.path}/${name}`, encodeText(text));
+    yield* replaceFileSoon(disk, `${this.path}/${name}`, encodeStateFile(FORMAT, value));
   }
 
   /** Returns null for a damaged file, which then counts as missing. */
   #readJson<T>(name: string): T | null {
-    const text = decodeText(this.#disk.readAll(`${this.path}/${name}`));
-    try {
-      const { format, ...value } = JSON.parse(text) as { readonly format: number };
-      return format === FORMAT ? (value as T) : null;
-    } catch (error) {
-      if (error instanceof SyntaxError) return null;
-      throw error;
-    }
+    return decodeStateFile(FORMAT, this.#disk.readAll(`${this.path}/${name}`)) as T | null;
   }
 
   /** Returns false if the file system has no hard links. */
