@@ -91,16 +91,9 @@ export class VolumeLauncher implements AsyncDisposable {
     });
     this.#stores = stores;
     try {
-      await folders.cover();
       const plan = { ...this.#launch.plan, mark: instances.nextMark() };
-      const localFiles = this.#localFiles;
-      this.#mount = await TenureMount.open({
-        plan,
-        stores,
-        localFiles,
-        signal,
-        ports: this.#scope,
-      });
+      const options = { plan, stores, localFiles: this.#localFiles, signal, ports: this.#scope };
+      this.#mount = await folders.mounting(() => TenureMount.open(options));
     } catch (error) {
       for (const store of stores) store.close();
       throw error;

@@ -31,3 +31,26 @@ for (const [what, isMountedMeanwhile, mode] of [
     fs.chmodSync(folder, 0o700);
     assert.equal(found, mode);
   });
+
+test('FolderCover.during() keeps a look from taking the permission of a mount', async () => {
+  using root = fs.mkdtempDisposableSync(`${tmpdir()}/quorlite-cover-`);
+  const folder = `${fs.realpathSync(root.path)}/mounted`;
+  const other = `${fs.realpathSync(root.path)}/other`;
+  const coverOf = (path: string): FolderCover => {
+    fs.mkdirSync(path, 0o700);
+    fs.writeFileSync(`${path}/${NOTE}`, '');
+    return new FolderCover(path, { mayCover: false, logger: silentLogger });
+  };
+  const modeNow = (): number => fs.statSync(folder).mode & 0o777;
+  const cover = coverOf(folder);
+  const { look, seen } = await cover.during(async () => {
+    const applied = cover.apply();
+    // A later look at another folder shows how long one takes.
+    await coverOf(other).apply();
+    return { look: applied, seen: modeNow() };
+  });
+  await look;
+  const later = modeNow();
+  for (const path of [folder, other]) fs.chmodSync(path, 0o700);
+  assert.deepEqual([seen, later], [0o700, 0o500]);
+});

@@ -81,9 +81,16 @@ export class FolderCover {
   }
 
   /** Returns the names beside the note in the bare folder, or null if they cannot be seen. */
-  async strays(): Promise<string[] | null> {
-    if (this.#covered !== null) return await strayNames(`/proc/self/fd/${this.#covered.fd}`);
-    return isMounted(this.#path) ? null : await strayNames(this.#path);
+  strays(): Promise<string[] | null> {
+    return this.#turns.run(async () => {
+      if (this.#covered !== null) return await strayNames(`/proc/self/fd/${this.#covered.fd}`);
+      return isMounted(this.#path) ? null : await strayNames(this.#path);
+    });
+  }
+
+  /** Gives `mount` a turn. fusermount3 needs the write permission, and no cover may land on top. */
+  during<T>(mount: () => Promise<T>): Promise<T> {
+    return this.#turns.run(mount);
   }
 
   #hasNote(): Promise<boolean> {

@@ -106,10 +106,16 @@ export class FolderWatch implements Disposable {
     }
   }
 
-  /** Covers the folders whose files are in their volumes. */
-  async cover(): Promise<void> {
-    for (const [folder, { cover }] of this.#options.guards)
-      if (this.#isMovedIn(folder)) await cover.apply();
+  /** Covers the folders, and then leaves them alone until `mount` has ended. */
+  async mounting<T>(mount: () => Promise<T>): Promise<T> {
+    await this.#cover();
+    const guards = this.#options.guards.values();
+    return await guards.reduce(
+      (inner, { cover }) =>
+        () =>
+          cover.during(inner),
+      mount,
+    )();
   }
 
   /** Reports the files that lie where no volume is mounted. */
@@ -131,7 +137,7 @@ export class FolderWatch implements Disposable {
   async #run(): Promise<void> {
     const look = async (): Promise<void> => {
       if ((await this.#options.volumes.settle()).length === 0) this.#clear();
-      await this.cover();
+      await this.#cover();
       await this.findStrays();
     };
     while (!this.#scope.isStopped) {
@@ -140,6 +146,12 @@ export class FolderWatch implements Disposable {
       const hasLooked = await this.#scope.succeeds(this.reporting(look), isExternal);
       await this.#rest(hasLooked ? startedAt : performance.now());
     }
+  }
+
+  /** Covers the folders whose files are in their volumes. */
+  async #cover(): Promise<void> {
+    for (const [folder, { cover }] of this.#options.guards)
+      if (this.#isMovedIn(folder)) await cover.apply();
   }
 
   /** The operator may have to change a folder that does not fit its volume. */
