@@ -1,4 +1,4 @@
-import { messageOf, QuorliteError } from '../base/pure/errors.ts';
+import { hasCode, messageOf, QuorliteError } from '../base/pure/errors.ts';
 import { addressSpaceLimit } from './obstacles.ts';
 import { visible } from './shell/cell.ts';
 
@@ -6,13 +6,16 @@ const FREE_SPACE = 'Free some space and start again; no acknowledged writes were
 
 const NO_MEMORY = /allocation failed|(?:could not|cannot) allocate|out of memory/i;
 
-/** Formats a fatal error as one line, and adds advice if the disk or address space is full. */
+/** Formats a fatal error as one line, and adds advice if the address space is full. */
 export function describeFailure(error: unknown): string {
   const message = visible(messageOf(error).replaceAll(/\s*\n\s*/g, ' '));
   const limit = NO_MEMORY.test(message) ? addressSpaceLimit() : null;
-  if (limit !== null) return `${message}. ${limit.problem}. ${limit.remedy}`;
-  const full = error instanceof QuorliteError && error.code === 'disk-full';
-  return full ? `${message}. ${FREE_SPACE}` : message;
+  return limit === null ? message : `${message}. ${limit.problem}. ${limit.remedy}`;
+}
+
+/** Adds advice if a full disk has ended a node or its start. It would not fit other commands. */
+export function withNodeRemedy(error: unknown): unknown {
+  return withRemedy(error, hasCode(error, 'disk-full'), FREE_SPACE);
 }
 
 /** Returns `error`, with `remedy` after its message if `applies`. */

@@ -18,7 +18,7 @@ import { isFromFirstRelease } from '../../node/upgrade/index.ts';
 import { IdentityError } from '../../replication/host/identity/refusals.ts';
 import { RemovedError } from '../../replication/host/membership/admission.ts';
 import { DEFAULT_WRITE_QUEUE } from '../../sqlite/request/write-queue-options.ts';
-import { describeFailure, withRemedy } from '../failure.ts';
+import { describeFailure, withNodeRemedy, withRemedy } from '../failure.ts';
 import { unblock } from '../log-output.ts';
 import { createLogger } from '../logger.ts';
 import { isInstalledConfig } from '../machine/installed.ts';
@@ -107,7 +107,7 @@ export async function runNode(
     if (typeof reason === 'number') return reason;
     if (reason instanceof IdentityError) return giveUp(describeFailure(reason), NO_MEMBER);
     if (!(reason instanceof RemovedError))
-      return giveUp(reason === null ? 'the node stopped' : describeFailure(reason));
+      return giveUp(reason === null ? 'the node stopped' : describeFailure(withNodeRemedy(reason)));
     if (!settings.leavesOnStop) return giveUp(describeFailure(reason), NO_MEMBER);
     const removed = `Node ${node.id} was removed from the cluster`;
     if (!reason.wasAbsent) return giveUp(`${removed}. It joins as a new node at its next start`);
@@ -160,7 +160,7 @@ async function startNode(
   const node = await assembleNode(settings).catch((error: unknown) => {
     const isDenied = /EACCES|EPERM|readonly|unable to open/.test(messageOf(error));
     const found = isDenied ? foreignFile(settings.directory) : null;
-    if (found === null) throw error;
+    if (found === null) throw withNodeRemedy(error);
     throw withRemedy(QuorliteError.from(error, 'disk'), true, `${found.problem}. ${found.remedy}`);
   });
   print(
