@@ -20,6 +20,16 @@ export const SET_BACK_BUGS: Readonly<Record<string, Bug>> = {
     story: 'set-back/late-majority',
     edits: [['database/requests/write-barrier.ts', 'election !== null', 'false']],
   },
+  'set-back: a witness without an archive lets writes pass': {
+    story: 'set-back/witness',
+    edits: [[WATCH, 'if (isWitnessIn(this.#parts, leader)) return;', '']],
+  },
+  'set-back: a witness without an archive goes on leading': {
+    story: 'set-back/witness',
+    edits: [
+      ['cluster/archive/archiver.ts', 'isWitnessIn(shared.parts, catalog.leader()?.id)', 'false'],
+    ],
+  },
   'set-back: only the writer refuses': {
     story: 'set-back/refusal',
     edits: [[WATCH, 'await table.change(noted({ ahead }), STEP_MS);', 'return;']],

@@ -5,6 +5,7 @@
 
 import { must } from '../../../src/base/pure/assert.ts';
 import { CleanupStack } from '../../../src/base/pure/cleanup-stack.ts';
+import { NodeHost } from '../../../src/replication/host/node-host.ts';
 import { CLUSTER_GROUP } from '../../../src/replication/host/node-ports.ts';
 import type { Quorlite } from '../../../src/sdk/api/quorlite.ts';
 import { writeImage } from '../../common/disk-image.ts';
@@ -13,7 +14,9 @@ import { imageOf } from '../clones/site.ts';
 import type { Cluster } from '../cluster.ts';
 import { drawQuiet, voters } from '../draw-plan.ts';
 import { Faults } from '../faults.ts';
+import { intercept } from '../intercept.ts';
 import type { Machine } from '../machine.ts';
+import type { Plan } from '../plan.ts';
 import { recover } from '../recover.ts';
 import { starve } from '../recovery/starve.ts';
 import { append, idsIn } from '../rows.ts';
@@ -36,15 +39,16 @@ const CHANGES: Readonly<Record<string, (db: Quorlite, id: number) => Promise<unk
 
 /** The stories in which all nodes start again, with earlier disks or with their own. */
 export const SET_BACK_STORIES: readonly Story[] = [
-  storyOf('refusal', 3, tellRefusal),
-  storyOf('alone', 1, tellRefusal),
-  storyOf('late-majority', 3, tellLateMajority),
-  storyOf('unreachable', 3, tellUnreachable),
-  storyOf('sound', 3, tellSound),
-  storyOf('version', 1, tellVersion),
+  storyOf('refusal', voters(3), tellRefusal),
+  storyOf('alone', voters(1), tellRefusal),
+  storyOf('late-majority', voters(3), tellLateMajority),
+  storyOf('witness', [...voters(2), 'witness'], tellLeadingWitness),
+  storyOf('unreachable', voters(3), tellUnreachable),
+  storyOf('sound', voters(3), tellSound),
+  storyOf('version', voters(1), tellVersion),
 ];
 
-function storyOf(name: string, size: number, tell: Script): Story {
+function storyOf(name: string, roles: Plan['roles'], tell: Script): Story {
   const script = async (cluster: Cluster, states: States): Promise<void> => {
     cluster.world.isWorking = false;
     await setUp(cluster);
@@ -55,7 +59,7 @@ function storyOf(name: string, size: number, tell: Script): Story {
     await steps.pause(8000);
     await tell(steps);
   };
-  const plan = { roles: voters(size), clients: [], hasArchive: true, retentionMs: 3_600_000 };
+  const plan = { roles, clients: [], hasArchive: true, retentionMs: 3_600_000 };
   return variant({ plan: drawQuiet, script }, `set-back/${name}`, { ...plan, losses: 0 });
 }
 
@@ -105,6 +109,35 @@ async function tellLateMajority(steps: ScriptSteps): Promise<void> {
     await world.sleep(draw.pick([0, 4000]));
   }
   await refusals;
+  await expectProblem(steps, archived);
+}
+
+/** The witness, which may have no archive, wins the first election. It cannot write or compare. */
+async function tellLeadingWitness(steps: ScriptSteps): Promise<void> {
+  const { cluster, world, draw } = steps;
+  const witness = must(cluster.members.at(-1), () => 'No witness');
+  const archived = await setBack(steps, draw.pick(Object.keys(CHANGES)));
+  witness.isOffline = draw.percent(80);
+  restartAll(steps);
+  using _votes = intercept(NodeHost.prototype, 'onPacket', (onPacket) => {
+    let hasLed = false;
+    return function (this: NodeHost, from, packet): void {
+      const isOfCatalog = packet.kind === 'raft' && packet.group === CLUSTER_GROUP;
+      const kind = isOfCatalog ? packet.message.kind : '';
+      hasLed ||= kind === 'append' && from === witness.id;
+      const isBarred = /^(pre-?)?vote$/.test(kind) && from !== witness.id && !hasLed;
+      const deliver = (): void => onPacket.call(this, from, packet);
+      // The others ask the witness before it has handed over.
+      if (kind === 'timeout-now') world.clock.after(300, deliver);
+      else if (!isBarred) deliver();
+    };
+  });
+  // A node without an archive guards none of the commands that it is sent itself.
+  const guarded = cluster.members.filter(({ isOffline }) => !isOffline);
+  await expectRefusals(steps, 10_000, guarded);
+  witness.isOffline = false;
+  witness.crash('kill');
+  witness.start();
   await expectProblem(steps, archived);
 }
 
@@ -186,11 +219,15 @@ async function change(steps: ScriptSteps, kind: string, id: number): Promise<voi
 }
 
 /** Sends changes of all kinds to all nodes for a while. None may succeed. */
-async function expectRefusals({ cluster, world, draw }: ScriptSteps, forMs: number): Promise<void> {
+async function expectRefusals(
+  { cluster, world, draw }: ScriptSteps,
+  forMs: number,
+  machines: readonly Machine[] = cluster.members,
+): Promise<void> {
   const end = world.now + forMs;
   const send = async ([what, run]: [string, (typeof CHANGES)[string]]): Promise<void> => {
     for (; world.now < end; await world.sleep(draw.below(200))) {
-      const { kind } = await cluster.ask(cluster.any(draw), {
+      const { kind } = await cluster.ask(draw.pick(machines), {
         client: 'script',
         what,
         run: ({ db }) => run(db, 1000 + draw.below(1_000_000)),

@@ -21,7 +21,7 @@ import { type Access, EncryptedStore } from './encrypted-store.ts';
 import { ARCHIVE_FORMAT } from './keys.ts';
 import { Outdated } from './log-writer.ts';
 import type { Compress, Output } from './objects.ts';
-import type { SetBackWatch } from './set-back.ts';
+import { isWitnessIn, type SetBackWatch } from './set-back.ts';
 import { ArchiveSharing } from './sharing.ts';
 import { Sources } from './sources.ts';
 import { withDeadlines } from './store.ts';
@@ -218,6 +218,9 @@ export class Archiver {
       this.#loss = null;
       this.#teams = null;
       this.#sharing?.forget();
+      // A witness without an archive does not know that it is in the way.
+      if (isWitnessIn(shared.parts, catalog.leader()?.id))
+        await catalog.transferLeadership(null, STEP_MS);
       return this.setBack?.isAwaited === true ? FIRST_LOOK_MS : LOOK_MS;
     }
     this.#teams ??= new TeamWatch(shared.parts);

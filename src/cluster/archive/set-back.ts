@@ -180,6 +180,8 @@ export class SetBackWatch {
     } catch (error) {
       // A leader without an archive, or with release 0.7, compares nothing.
       if (!hasCode(error, 'not-ready')) throw error;
+      // A witness needs no archive, and its successor compares.
+      if (isWitnessIn(this.#parts, leader)) return;
     }
     this.#release();
   }
@@ -237,6 +239,11 @@ export class SetBackWatch {
     const message = `Writes are refused: ${reasonOf(note)}`;
     return [{ kind: 'archive-ahead', message, remedy: REMEDY }];
   }
+}
+
+/** Whether a member is a witness, which cannot write the archive. */
+export function isWitnessIn({ node }: Parts, member: NodeId | undefined): boolean {
+  return node.members.some(({ id, role }) => id === member && role === 'witness');
 }
 
 function reasonOf({ place, what }: AheadNote): string {
