@@ -163,9 +163,10 @@ export class States {
     };
     const [databases, parts] = [NodeDatabases.prototype, this.#parts];
     const enter = Reflect.get(databases, 'enter');
-    databases.enter = function (this: NodeDatabases, ...given): ClusterParts {
-      parts.set(this, enter.apply(this, given));
-      return parts.get(this) as ClusterParts;
+    databases.enter = function (this: NodeDatabases, ...given): ReturnType<typeof enter> {
+      const entered = enter.apply(this, given);
+      parts.set(this, entered);
+      return entered;
     };
     versions.commit = function (this: PageVersions, version: number): void {
       committed[0] = this;

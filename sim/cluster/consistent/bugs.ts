@@ -79,6 +79,10 @@ export const CONSISTENT_BUGS: Readonly<Record<string, Bug>> = {
     story: 'consistent/full-disk/behind',
     edits: [['volume/pin/upkeep.ts', 'await this.room.isNeeded(group)', 'true']],
   },
+  'consistent: the pin gives way to a witness that lacks the entries': {
+    story: 'consistent/full-disk/witness-lacks',
+    edits: [['volume/pin/room.ts', "state === 'unavailable'", 'false']],
+  },
   'consistent: the longer log wins, whatever its digests': {
     story: 'survivor/two-pasts/node',
     edits: [['node/recovery/pasts.ts', 'archivedEnd.digest === end.digest', 'true']],

@@ -87,6 +87,35 @@ export async function giveWay(lags: LagScene): Promise<void> {
   third.start();
 }
 
+/** The active machine fails, and the witness has what the short node lacks. The volume goes on. */
+export async function catchUpFromWitness(lags: LagScene): Promise<void> {
+  const { scene, worker, laggard } = lags;
+  await refuseSnapshot(lags);
+  worker.crash('power');
+  await scene.insist(laggard, 'read the metadata', ({ db }) =>
+    db.database(metadataDatabaseOf('shop')).query('SELECT 1', [], { level: 'strong' }),
+  );
+  await expectNoProblem(lags);
+  lags.copyDisk();
+  worker.start();
+}
+
+/** The same, but the witness had no room for it. The short node has the only state that is left. */
+export async function outlastWitness(lags: LagScene): Promise<void> {
+  const { scene, worker, laggard } = lags;
+  const witnesses = scene.cluster.members.filter(({ role }) => role === 'witness');
+  await leaveFree(scene, witnesses, NO_HISTORY_BYTES);
+  await refuseSnapshot(lags);
+  worker.crash('power');
+  await scene.world.sleep(UPKEEP_MS);
+  if (hasProblem(lags, STATE_LOST))
+    scene.world.violate('recovery', `${laggard.id} has given up the only state, and gets no other`);
+  lags.copyDisk();
+  await leaveFree(scene, [laggard, ...witnesses], Infinity);
+  worker.start();
+  await expectNoProblem(lags);
+}
+
 /** All disks are full, and deleting a file frees its blobs on each, also after a lag. */
 export async function deleteOnFullDisks(lags: LagScene): Promise<void> {
   const { scene } = lags;

@@ -9,9 +9,11 @@ import { SHORT_LOGS } from '../recovery/cases.ts';
 import { VOLUME_STORIES } from '../stories/volumes.ts';
 import { type PlanChanges, type Story, variant } from '../story.ts';
 import {
+  catchUpFromWitness,
   deleteOnFullDisks,
   giveWay,
   needShortNode,
+  outlastWitness,
   spareShortNode,
   stayBehind,
 } from './full-disks.ts';
@@ -34,6 +36,8 @@ const AIMED: Partial<Plan> = { ...SHORT_LOGS, recoveries: 1, hasArchive: false }
 
 /** Only the pin keeps an earlier state. */
 const NO_HISTORY: Partial<Plan> = { historyBytesMax: 0 };
+
+const WITNESSED: Partial<Plan> = { roles: [...voters(2), 'witness'] };
 
 const MISSED: readonly MissedOperation[] = [
   'file load',
@@ -59,15 +63,15 @@ export const CONSISTENT_STORIES: readonly Story[] = [
   lagStory('no-history', (lags) => lags.lag(drawLag(lags, MISSED_LOADS)), anyLogs, NO_HISTORY),
   lagStory('history-off', (lags) => lagWithWindow(lags, 0), anyLogs),
   lagStory('after-window', (lags) => lagWithWindow(lags, 1000), anyLogs),
-  lagStory('witness', (lags) => lags.lag(drawLag(lags, MISSED)), anyLogs, {
-    roles: [...voters(2), 'witness'],
-  }),
+  lagStory('witness', (lags) => lags.lag(drawLag(lags, MISSED)), anyLogs, WITNESSED),
   { ...lagStory('twice', lagTwice, anyLogs), weight: 5 },
   lagStory('full-disk/spared', spareShortNode, anyLogs),
   lagStory('full-disk/needed', needShortNode),
   lagStory('full-disk/deletions', deleteOnFullDisks, anyLogs),
   lagStory('full-disk/behind', stayBehind, AIMED, NO_HISTORY),
   lagStory('full-disk/gives-way', giveWay, AIMED, NO_HISTORY),
+  lagStory('full-disk/witness-supplies', catchUpFromWitness, AIMED, NO_HISTORY, WITNESSED),
+  lagStory('full-disk/witness-lacks', outlastWitness, AIMED, NO_HISTORY, WITNESSED),
   lagStory('aimed/checkpoint', outrunMetadata, AIMED, NO_HISTORY),
   lagStory('aimed/snapshot', replaceFiles, AIMED, NO_HISTORY),
   lagStory('aimed/unstored', replaceUnstoredFiles, AIMED, NO_HISTORY),

@@ -159,7 +159,7 @@ export class NodeDatabases implements DatabaseRegistry {
     node: DatabaseNode,
     catalog: ReplicatedDatabase,
     finishRecovery: (parts: ClusterParts, recovery: Recovery) => Promise<void>,
-  ): ClusterParts {
+  ): ClusterParts & Pick<Member, 'redundancy'> {
     const member = assembleMember(
       { ...this.#ports, node, catalog },
       {

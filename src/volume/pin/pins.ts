@@ -22,6 +22,7 @@ import type { Index } from '../../replication/raft/entry.ts';
 import type { Change } from '../../sqlite/pages/live-state.ts';
 import type { StateMark } from '../../sqlite/pages/state-record.ts';
 import { lastCommitIn, LocalGroups } from './local-groups.ts';
+import type { RoomParts } from './room.ts';
 import type { PinStorage } from './set-aside.ts';
 import { PinUpkeep } from './upkeep.ts';
 import type { Demand, VolumePin } from './volume-pin.ts';
@@ -51,13 +52,13 @@ export class Pins implements PinGate {
   /** Keeps the pins where they are until those directories have gone. */
   readonly #frozenUntilRemoval = new Map<GroupId, Disposable>();
 
-  constructor(parts: Parts) {
+  constructor(parts: RoomParts) {
     const { node, scope, clock, logger, random, agent, table } = parts;
     const { disk, storage } = node.opened;
     const files = new PinnedFiles({ disk, clock, dataPath: storage.directory.path });
     const groups = new LocalGroups(node);
     this.#parts = { node, scope, clock, logger, random, agent, table, files, groups };
-    this.#upkeep = new PinUpkeep(this.#parts);
+    this.#upkeep = new PinUpkeep({ ...this.#parts, redundancy: parts.redundancy });
   }
 
   *admitChange(group: GroupId, { mark, changed }: Change): Task<void> {

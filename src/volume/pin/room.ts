@@ -5,8 +5,11 @@
 
 import { decodeText, encodeText } from '../../base/pure/bytes.ts';
 import type { GroupId, NodeId } from '../../base/pure/ids.ts';
+import type { DatabaseRecord } from '../../cluster/catalog/records.ts';
+import { volumeOf } from '../../cluster/catalog/volume-rules.ts';
 import type { Parts } from '../../cluster/control/parts.ts';
 import { Peers } from '../../cluster/control/peers.ts';
+import type { Redundancy } from '../../cluster/redundancy/redundancy.ts';
 import { hasQuorum } from '../../replication/raft/quorum.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
@@ -22,13 +25,22 @@ const HAND_OVER_MS = 10_000;
 
 const ASK_MS = 1000;
 
+/** The pause between two questions to all members about their copies. */
+const REPORT_MS = 2000;
+
+/** What a `RoomWatch` needs of its node. */
+export interface RoomParts extends Parts {
+  readonly redundancy: Pick<Redundancy, 'report'>;
+}
+
 /** The groups in which this node cannot keep up, for lack of disk space. */
 export class RoomWatch {
-  readonly #parts: Parts;
+  readonly #parts: RoomParts;
   readonly #peers: Peers<GroupId>;
   readonly #lacks = new Map<GroupId, { readonly since: number; readonly last: number }>();
+  #reportAt = 0;
 
-  constructor(parts: Parts) {
+  constructor(parts: RoomParts) {
     this.#parts = parts;
     this.#peers = new Peers(parts.node, TOPIC.lacksRoom, (group) =>
       Promise.resolve(encodeText(String(this.#lacks.has(group)))),
@@ -71,6 +83,25 @@ export class RoomWatch {
       }),
     );
     return !hasQuorum(config, (id) => connected.has(id));
+  }
+
+  /**
+   * Returns a test for whether the running nodes have all of a group's volume or database, or null
+   * if they were asked just now. A witness also votes without the entries that this node lacks, and
+   * this node then has the only state.
+   */
+  async findReplaceable(): Promise<((record: DatabaseRecord) => boolean) | null> {
+    const { clock, redundancy } = this.#parts;
+    if (clock.now() < this.#reportAt) return null;
+    const { groups } = await redundancy.report({ timeoutMs: ASK_MS });
+    this.#reportAt = clock.now() + REPORT_MS;
+    const lacking = groups.filter(({ state }) => state === 'unavailable');
+    return (record) => {
+      const volume = volumeOf(record);
+      return !lacking.some(({ volumes, databases }) =>
+        volume === null ? databases.includes(String(record.name)) : volumes.includes(volume),
+      );
+    };
   }
 
   /** A leader cannot stay behind. Returns whether another node may yet take over. */

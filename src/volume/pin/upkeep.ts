@@ -14,7 +14,7 @@ import type { Parts } from '../../cluster/control/parts.ts';
 import { recoveryPathIn } from '../../cluster/databases/recovery.ts';
 import { checkpointIn } from '../../database/history/checkpoint-moment.ts';
 import { metadataVolumeOf } from '../../sqlite/request/database-settings.ts';
-import { RoomWatch } from './room.ts';
+import { type RoomParts, RoomWatch } from './room.ts';
 import { type PinStorage, SetAside } from './set-aside.ts';
 import { type Demand, VolumePin } from './volume-pin.ts';
 
@@ -36,7 +36,7 @@ export class PinUpkeep {
   readonly #unsaved = new Map<GroupId, DatabaseRecord>();
   #seen: Catalog['volumes'] = new SortedMap();
 
-  constructor(parts: Parts & PinStorage) {
+  constructor(parts: RoomParts & PinStorage) {
     const { scope, logger, files } = parts;
     this.#parts = parts;
     this.room = new RoomWatch(parts);
@@ -174,7 +174,7 @@ export class PinUpkeep {
       }
     }
     this.#followRoom();
-    for (const group of this.room.stuck) await this.#giveWayIfNeeded(group);
+    await this.#giveWayIfNeeded();
     const hasFiles = files.rows.size + files.notes.size > 0;
     if (agent.isCurrent && (hasFiles || this.#unsettled.size > 0)) await this.#releaseEnded();
   }
@@ -204,11 +204,18 @@ export class PinUpkeep {
     }
   }
 
-  async #giveWayIfNeeded(group: GroupId): Promise<void> {
-    const records = this.#inTheWayOf(group);
-    if (records.length === 0 || !(await this.room.isNeeded(group))) return;
-    for (const record of records) await this.giveUp(record);
-    this.onProgress(group);
+  async #giveWayIfNeeded(): Promise<void> {
+    const needed: GroupId[] = [];
+    for (const group of this.room.stuck)
+      if (this.#inTheWayOf(group).length > 0 && (await this.room.isNeeded(group)))
+        needed.push(group);
+    const isReplaceable = needed.length > 0 ? await this.room.findReplaceable() : null;
+    if (isReplaceable === null) return;
+    for (const group of needed) {
+      const records = this.#inTheWayOf(group).filter(isReplaceable);
+      for (const record of records) await this.giveUp(record);
+      if (records.length > 0) this.onProgress(group);
+    }
   }
 
   /** Returns a group of each volume or database whose pin keeps a group from going on. */
