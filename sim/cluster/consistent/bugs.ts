@@ -83,6 +83,14 @@ export const CONSISTENT_BUGS: Readonly<Record<string, Bug>> = {
     story: 'consistent/full-disk/witness-lacks',
     edits: [['volume/pin/room.ts', "state === 'unavailable'", 'false']],
   },
+  'consistent: a load on the node hides the other past': {
+    story: 'survivor/two-pasts/replaced',
+    edits: [['cluster/archive/newer.ts', 'survived.wasSetBack === true', 'false']],
+  },
+  'consistent: a load on the node counts as later than the other past': {
+    story: 'survivor/two-pasts/replaced',
+    edits: [['node/recovery/compare.ts', 'this.#hasReplacedEarlier(own, offer)', 'false']],
+  },
   'consistent: the longer log wins, whatever its digests': {
     story: 'survivor/two-pasts/node',
     edits: [['node/recovery/pasts.ts', 'archivedEnd.digest === end.digest', 'true']],

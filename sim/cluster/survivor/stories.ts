@@ -38,6 +38,11 @@ export const SURVIVOR_STORIES: readonly Story[] = [
   ...(['node', 'archive'] as const).map((prefer) =>
     storyOf(`survivor/two-pasts/${prefer}`, (scene) => tellTwoPasts(scene, prefer), TWO_PASTS),
   ),
+  storyOf(
+    'survivor/two-pasts/replaced',
+    (scene) => tellTwoPasts(scene, scene.draw.pick(['node', 'archive']), 'load'),
+    TWO_PASTS,
+  ),
   storyOf('survivor/two-pasts/same-numbers', tellSameNumbers, TWO_PASTS),
 ];
 

@@ -22,8 +22,12 @@ type Past = Readonly<Record<'shop' | 'orders', SubjectState>>;
 /** Within this time, all nodes and a working archive have a change. */
 const ARCHIVED_MS = 8000;
 
-/** Either past may have the longer logs. */
-export async function tellTwoPasts(scene: AttachScene, prefer: Side): Promise<void> {
+/** Either past may have the longer logs. With `load`, the node's has ended the common group. */
+export async function tellTwoPasts(
+  scene: AttachScene,
+  prefer: Side,
+  verb: 'write' | 'load' = 'write',
+): Promise<void> {
   const { world, draw } = scene;
   const survivor = draw.pick(scene.hosts);
   const subjects = new Subjects(scene, survivor, new RecoveryModel(SUBJECTS));
@@ -33,7 +37,8 @@ export async function tellTwoPasts(scene: AttachScene, prefer: Side): Promise<vo
   const common = await write(scene, subjects);
   const archived = await setBackAfter(scene, () => write(scene, subjects));
   for (const [subject, state] of Object.entries(common)) subjects.model.reset(subject, state);
-  const own = await write(scene, subjects);
+  const own = await write(scene, subjects, verb);
+  if (verb === 'load') await reachArchive(scene);
   await recoverWith(scene, survivor, prefer);
   await expectPast(scene, survivor, prefer === 'node' ? own : archived, '');
   await expectPast(scene, survivor, prefer === 'node' ? archived : own, '-other-past');
@@ -108,14 +113,24 @@ async function setBackAfter<T>(scene: AttachScene, work: () => Promise<T>): Prom
   return result;
 }
 
-async function write(scene: AttachScene, subjects: Subjects): Promise<Past> {
+async function write(
+  scene: AttachScene,
+  subjects: Subjects,
+  verb: 'write' | 'load' = 'write',
+): Promise<Past> {
   for (let left = scene.draw.between(1, 3); left > 0; left--) {
     await subjects.write('shop', [commit('a.db'), upload('large'), commit('b.db')]);
-    await subjects.changeDatabase('orders', 'write');
+    await subjects.changeDatabase('orders', verb);
   }
   await scene.holderOf('shop')?.release();
   await scene.pause(ARCHIVED_MS);
   return { shop: subjects.model.stateOf('shop'), orders: subjects.model.stateOf('orders') };
+}
+
+/** The cluster finds that the archive is ahead. Nothing else shows that of an ended group. */
+async function reachArchive(scene: AttachScene): Promise<void> {
+  scene.cluster.bucket.isDown = false;
+  await scene.pause(2 * ARCHIVED_MS);
 }
 
 /** The operator may repeat the command, and the machine may lose power during its starts. */

@@ -107,6 +107,7 @@ export function survivedOf(
   const own = databases.find(({ group }) => group === CLUSTER_GROUP);
   return {
     cluster,
+    ...(catalog.archiveAhead?.cluster === cluster && { wasSetBack: true }),
     logs,
     newestId: catalog.newestId,
     catalogMs: must(own, () => 'The node has no catalog').lastWriteMs,

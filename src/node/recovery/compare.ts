@@ -6,6 +6,7 @@ import type { Keyed } from '../../cluster/archive/holders.ts';
 import { groupOf, keyOf, lastWritten } from '../../cluster/archive/manifest.ts';
 import {
   type ComparedNode,
+  hasGoneOnInArchive,
   type HasState,
   laterCatalogOf,
   newerInArchive,
@@ -146,6 +147,7 @@ class Comparer {
     const own = stateIn(rival);
     let pasts: Pasts = lineage === subject.lineage ? 'one' : 'two';
     if (own !== null && offer.isNewer && hasGoneOn(this.#node.survived, own)) pasts = 'two';
+    if (own !== null && offer.isNewer && this.#hasReplacedEarlier(own, offer)) pasts = 'two';
     if (own !== null && pasts === 'one')
       pasts = await pastsOf(this.#sides.archive.reader, this.#node, own);
     const lineages = { lineage, archivedLineage: subject.lineage };
@@ -167,6 +169,15 @@ class Comparer {
     const side =
       byName.findLast(([name]) => name === subject.name || name === rival?.name)?.[1] ?? all;
     return { ...choice, otherPast: this.#freeNameAfter(subject), source: side ?? 'undecided' };
+  }
+
+  /** Whether the node has replaced the archive's group, and is not known to have had all of it. */
+  #hasReplacedEarlier({ states: [own] }: ConsistentState, { states: [root] }: Offer): boolean {
+    if (root === undefined || root.group >= own.group) return false;
+    const { databases } = this.#sides.archive.reader.manifest;
+    const archived = databases[keyOf(this.#node.survived.cluster, root.group)];
+    const end = archived?.spans.at(-1)?.end;
+    return end !== undefined && hasGoneOnInArchive(this.#node, root.group, end);
   }
 
   async #offerOf(subject: Subject, { kind, timeMs }: NewerInArchive): Promise<Offer | null> {
