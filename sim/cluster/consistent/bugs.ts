@@ -83,6 +83,22 @@ export const CONSISTENT_BUGS: Readonly<Record<string, Bug>> = {
     story: 'consistent/full-disk/witness-lacks',
     edits: [['volume/pin/room.ts', "state === 'unavailable'", 'false']],
   },
+  'consistent: a left-out volume is forked': {
+    story: 'consistent/left-out',
+    edits: [['volume/service/snapshots.ts', '(only.length === 0) await', '(false) await']],
+  },
+  'consistent: the last state of a left-out volume is restored': {
+    story: 'consistent/left-out',
+    edits: [['volume/tables/left-out.ts', 'hasPosition || !wasLast', 'true']],
+  },
+  'consistent: a left-out volume is forked after its drop': {
+    story: 'consistent/left-out',
+    edits: [['volume/tables/left-out.ts', 'await wasLeftOut(parts, metadata)', 'false']],
+  },
+  'consistent: an undo ends that a volume is left out': {
+    story: 'consistent/left-out',
+    edits: [['volume/past/restore-attempt.ts', 'load.made, true', 'load.made, false']],
+  },
   'consistent: a load on the node hides the other past': {
     story: 'survivor/two-pasts/replaced',
     edits: [['cluster/archive/newer.ts', 'survived.wasSetBack === true', 'false']],

@@ -9,4 +9,5 @@ test('the disk of a node that is behind gives a whole state, and the printed one
   const counts = await checkStories('consistent/');
   assert.match(counts, /consistent: copies while behind/);
   assert.match(counts, /consistent: volumes whose pin gave way/);
+  assert.match(counts, /consistent: refusals of a left-out volume/);
 });

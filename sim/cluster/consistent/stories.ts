@@ -28,6 +28,7 @@ import {
   retireGroups,
 } from './gates.ts';
 import { type Lag, LagScene, type MissedOperation } from './lags.ts';
+import { useLeftOutVolume } from './left-out.ts';
 
 const COPIED: Partial<Plan> = { recoveries: 4, losses: 0, skipsViews: true };
 
@@ -72,6 +73,7 @@ export const CONSISTENT_STORIES: readonly Story[] = [
   lagStory('full-disk/gives-way', giveWay, AIMED, NO_HISTORY),
   lagStory('full-disk/witness-supplies', catchUpFromWitness, AIMED, NO_HISTORY, WITNESSED),
   lagStory('full-disk/witness-lacks', outlastWitness, AIMED, NO_HISTORY, WITNESSED),
+  lagStory('left-out', useLeftOutVolume, AIMED, { recoveries: 0, sleepAfterMs: 600_000 }),
   lagStory('aimed/checkpoint', outrunMetadata, AIMED, NO_HISTORY),
   lagStory('aimed/snapshot', replaceFiles, AIMED, NO_HISTORY),
   lagStory('aimed/unstored', replaceUnstoredFiles, AIMED, NO_HISTORY),

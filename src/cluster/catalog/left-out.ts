@@ -1,7 +1,7 @@
 /**
  * The catalog's table `left_out`. It lists the metadata databases of the volumes for which a
  * recovery has found no consistent state. Their files stay, but no program gets them. A restore or
- * a drop ends that, because it ends the group.
+ * a drop ends that, because it ends the group. Their undo lists the new group.
  */
 
 import type { GroupId } from '../../base/pure/ids.ts';

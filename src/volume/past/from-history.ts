@@ -25,6 +25,7 @@ import { checkpointOf } from '../../database/history/recorder.ts';
 import { noData } from '../../database/requests/no-data.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { whenSwitched } from '../tables/databases.ts';
+import { fitsLeftOut, unfitState, wasLeftOut } from '../tables/left-out.ts';
 import type { VolumePath } from '../tables/volume-path.ts';
 import { type AskedMoment, type MetadataMoment, metadataMomentOf } from './asked-moment.ts';
 import type { Scanned } from './cut.ts';
@@ -98,6 +99,7 @@ export async function metadataFromHistory(
   const metadata = groups.find((one) => one.id === id);
   if (metadata === undefined) throw new QuorliteError('not-kept', 'its history has expired');
   await checkNotLost(parts.table, metadata.id, moment);
+  const isLeftOut = await wasLeftOut(parts, metadata.id);
   const timeMs = Math.min(moment.clockMs, metadata.endedMs ?? Infinity);
   const read = async <T>(
     asking: AskingParts,
@@ -117,12 +119,14 @@ export async function metadataFromHistory(
     groups,
     blobs: node.blobs.ofVolume(target.volume),
     scan: (group, position, bounds) =>
-      read(asking, group, (source) => {
+      read(asking, group, async (source) => {
         if (isSkipped(group, kept.get(group.id) ?? position))
           throw new QuorliteError('not-kept', 'that state was lost when the cluster was recovered');
-        return target.kind === 'undo'
-          ? endOf(source, kept.get(group.id))
-          : scan(source, position, { ...bounds, time });
+        if (target.kind === 'undo') return await endOf(source, kept.get(group.id));
+        const found = await scan(source, position, { ...bounds, time });
+        if (isLeftOut && !fitsLeftOut(metadata, rebuilt.point, !found.startsLate))
+          throw unfitState();
+        return found;
       }),
     rebuild: (group, index) =>
       read(asking, group, (source) => rebuildIn(parts, source, { ...LATEST, index })),

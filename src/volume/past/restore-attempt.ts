@@ -10,6 +10,7 @@ import type { GroupId } from '../../base/pure/ids.ts';
 import { hexadecimal } from '../../base/pure/prng.ts';
 import { markHandled } from '../../base/system/failures.ts';
 import type { Change } from '../../cluster/catalog/ask.ts';
+import { setLeftOut } from '../../cluster/catalog/left-out.ts';
 import { MAIN, metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import type { Catalog, DatabaseRecord } from '../../cluster/catalog/records.ts';
 import { begin, decide } from '../../cluster/catalog/transitions.ts';
@@ -30,6 +31,7 @@ import { moved } from '../../database/state/failure.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { type DatabaseToken, PAGE_BYTES } from '../core/protocol.ts';
 import { interimName, recordsOf } from '../tables/databases.ts';
+import { wasLeftOut } from '../tables/left-out.ts';
 import { storePositions } from '../tables/positions.ts';
 import {
   momentFromHistory,
@@ -88,6 +90,8 @@ class RestoreAttempt {
   readonly #kept = new Map<GroupId, Index>();
   /** The operations that replace the metadata databases. */
   readonly #metadataLoads: string[] = [];
+  /** The statements that keep a volume left out, if an undo brings back such a state. */
+  readonly #leftOut: Change[] = [];
   /** Each settles when its operation has ended, or is aborted. */
   readonly #publishing: Promise<unknown>[] = [];
   readonly #decision = Promise.withResolvers<void>();
@@ -169,6 +173,8 @@ class RestoreAttempt {
       : this.#inPlaceOf(record);
     const load = await this.#stage(moment.metadata, place);
     this.#metadataLoads.push(load.token);
+    if (target.kind === 'undo' && (await wasLeftOut(this.#parts, target.folder)))
+      this.#leftOut.push(...setLeftOut(load.made, true));
     return { volume, time: timeText(moment.clockMs), replaced: record.id, kept };
   }
 
@@ -268,7 +274,7 @@ class RestoreAttempt {
     }
     try {
       await table.change(
-        [...changes, confirmRestore(this.#token, tokens, { volumes, warnings })],
+        [...changes, ...this.#leftOut, confirmRestore(this.#token, tokens, { volumes, warnings })],
         STEP_MS,
       );
       return true;

@@ -41,6 +41,7 @@ import type { VolumeStore } from '../store/store.ts';
 import { checkVolume, recordsOf, whenSwitched } from '../tables/databases.ts';
 import type { BlobReader } from '../tables/extent-contents.ts';
 import type { VolumeParts } from '../tables/group.ts';
+import { checkEndNotLeftOut, checkNotLeftOut } from '../tables/left-out.ts';
 import type { VolumePath } from '../tables/volume-path.ts';
 import type { VolumeImage } from './manage/image.ts';
 
@@ -108,11 +109,13 @@ export class VolumeSnapshots {
   /**
    * The snapshot lacks each SQLite file that is damaged here, and that no node repairs in time.
    *
-   * @throws {QuorliteError} `unknown-database` if there is no such volume; `unavailable`
+   * @throws {QuorliteError} `unknown-database` if there is no such volume; `unavailable`;
+   *   `invalid-request` for the whole of a left-out volume. Its parts can be read, for a rescue
    */
   async take(volume: string, only: VolumePath): Promise<VolumeSnapshot> {
     if (this.#parts.node.isWitness) throw noData(null);
     await this.flushMappings(volume);
+    if (only.length === 0) await checkNotLeftOut(this.#parts, volume, 'copy');
     const lost = new Set<GroupId>();
     const suspected = new Set<GroupId>();
     for (;;) {
@@ -189,6 +192,7 @@ export class VolumeSnapshots {
       throw new QuorliteError(code, `${text}: ${message}`, { cause });
     };
     return this.#admission.run(signal, async () => {
+      if (target.kind === 'undo') await checkEndNotLeftOut(this.#parts, target.folder);
       const part = { only, omitsDamaged: true };
       using moment = await momentFromHistory({ ...this.#parts, signal }, target, part).catch(
         explain,

@@ -1,7 +1,17 @@
+/**
+ * The files of a volume that a recovery has left out may be of different times. No command may
+ * make them look like a consistent volume.
+ */
+
 import { QuorliteError } from '../../base/pure/errors.ts';
+import type { GroupId } from '../../base/pure/ids.ts';
 import { ALL_LEFT_OUT, LEFT_OUT_REMEDY, leftOutIn } from '../../cluster/catalog/left-out.ts';
 import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
+import type { DatabaseRecord } from '../../cluster/catalog/records.ts';
 import type { Parts } from '../../cluster/control/parts.ts';
+import type { Rebuilt } from '../../database/history/replay.ts';
+
+const REASON = 'a recovery has found no consistent state of it';
 
 /** Whether a recovery has found no consistent state of a volume. */
 export async function isLeftOut({ agent, table }: Parts, volume: string): Promise<boolean> {
@@ -10,9 +20,44 @@ export async function isLeftOut({ agent, table }: Parts, volume: string): Promis
   return metadata !== undefined && groups.has(metadata.id);
 }
 
-/** Call it before a mount. @throws {QuorliteError} `invalid-request` if the volume is left out */
-export async function checkNotLeftOut(parts: Parts, volume: string): Promise<void> {
+/** The same for the metadata's group, which a drop or a restore may have ended. */
+export async function wasLeftOut({ table }: Parts, metadata: GroupId): Promise<boolean> {
+  return leftOutIn(await table.select(ALL_LEFT_OUT)).has(metadata);
+}
+
+/** Call it before a mount or a copy. @throws {QuorliteError} `invalid-request` if it is left out */
+export async function checkNotLeftOut(
+  parts: Parts,
+  volume: string,
+  verb: 'mount' | 'copy' = 'mount',
+): Promise<void> {
   if (!(await isLeftOut(parts, volume))) return;
-  const text = `Cannot mount the volume ${volume}: a recovery has found no consistent state of it`;
+  const text = `Cannot ${verb} the volume ${volume}: ${REASON}`;
   throw new QuorliteError('invalid-request', `${text}. ${LEFT_OUT_REMEDY}`);
+}
+
+/** Call it before a copy of a dropped volume. @throws {QuorliteError} `invalid-request` */
+export async function checkEndNotLeftOut(parts: Parts, metadata: GroupId): Promise<void> {
+  if (await wasLeftOut(parts, metadata))
+    throw new QuorliteError('invalid-request', `${REASON}. Undo the drop instead`);
+}
+
+/**
+ * Whether a SQLite file's history is known to fit a state of a left-out volume's metadata. The
+ * node may have missed changes after the state that it had at a recovery, so only the file's stored
+ * position and labels count there, and not its times. A group without a jump began as left out.
+ */
+export function fitsLeftOut(
+  { jumps }: DatabaseRecord,
+  { index, replies }: Rebuilt,
+  hasPosition: boolean,
+): boolean {
+  const wasLast = jumps.some(([from]) => replies.lastIndex <= from && from <= index);
+  return jumps.length > 0 && (hasPosition || !wasLast);
+}
+
+/** Returns the error for a time at which `fitsLeftOut` does not hold. */
+export function unfitState(): QuorliteError {
+  const text = 'the state of that time may not fit the rest of the volume, which is left out';
+  return new QuorliteError('not-kept', `${text}. Give an earlier time, or read the archive`);
 }
