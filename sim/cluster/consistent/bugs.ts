@@ -107,6 +107,10 @@ export const CONSISTENT_BUGS: Readonly<Record<string, Bug>> = {
     story: 'survivor/two-pasts/replaced',
     edits: [['node/recovery/compare.ts', 'this.#hasReplacedEarlier(own, offer)', 'false']],
   },
+  'consistent: a group that has left the archive counts as its past': {
+    story: 'survivor/two-pasts/expired',
+    edits: [['node/recovery/pasts.ts', 'sinceMs + ABSORBED_MS < own.clockMs', 'false']],
+  },
   'consistent: the longer log wins, whatever its digests': {
     story: 'survivor/two-pasts/node',
     edits: [['node/recovery/pasts.ts', 'archivedEnd.digest === end.digest', 'true']],

@@ -13,7 +13,12 @@ import { ScriptSteps } from '../scripted/steps.ts';
 import type { States } from '../states.ts';
 import { type Story, variant } from '../story.ts';
 import { setUp } from '../work.ts';
-import { tellSameNumbers, tellTwoPasts } from './two-pasts.ts';
+import {
+  SHORT_RETENTION_MS,
+  tellExpiredGroups,
+  tellSameNumbers,
+  tellTwoPasts,
+} from './two-pasts.ts';
 
 const ARCHIVED: Partial<Plan> = {
   roles: voters(3),
@@ -43,6 +48,9 @@ export const SURVIVOR_STORIES: readonly Story[] = [
     (scene) => tellTwoPasts(scene, scene.draw.pick(['node', 'archive']), 'load'),
     TWO_PASTS,
   ),
+  storyOf('survivor/two-pasts/expired', tellExpiredGroups, TWO_PASTS, {
+    retentionMs: SHORT_RETENTION_MS,
+  }),
   storyOf('survivor/two-pasts/same-numbers', tellSameNumbers, TWO_PASTS),
 ];
 

@@ -22,6 +22,11 @@ type Past = Readonly<Record<'shop' | 'orders', SubjectState>>;
 /** Within this time, all nodes and a working archive have a change. */
 const ARCHIVED_MS = 8000;
 
+/** How long the archive of `tellExpiredGroups` keeps an ended group. */
+export const SHORT_RETENTION_MS = 20_000;
+
+const EXPIRED_MS = 3 * SHORT_RETENTION_MS;
+
 /** Either past may have the longer logs. With `load`, the node's has ended the common group. */
 export async function tellTwoPasts(
   scene: AttachScene,
@@ -43,6 +48,29 @@ export async function tellTwoPasts(
   await expectPast(scene, survivor, prefer === 'node' ? own : archived, '');
   await expectPast(scene, survivor, prefer === 'node' ? archived : own, '-other-past');
   world.count('recoveries with two pasts');
+}
+
+/** The archive's past has replaced both common groups, and these have since left the archive. */
+export async function tellExpiredGroups(scene: AttachScene): Promise<void> {
+  const { world, draw } = scene;
+  const survivor = draw.pick(scene.hosts);
+  const prefer = draw.pick(['node', 'archive'] as const);
+  const subjects = new Subjects(scene, survivor, new RecoveryModel(SUBJECTS));
+  world.isWorking = false;
+  await subjects.step('shop');
+  await subjects.step('orders');
+  const common = await write(scene, subjects);
+  const archived = await setBackAfter(scene, async () => {
+    await subjects.restore(['shop'], await subjects.mark());
+    const past = await write(scene, subjects, 'load');
+    await scene.pause(EXPIRED_MS);
+    return past;
+  });
+  for (const [subject, state] of Object.entries(common)) subjects.model.reset(subject, state);
+  const own = await write(scene, subjects);
+  await recoverWith(scene, survivor, prefer);
+  await expectPast(scene, survivor, prefer === 'node' ? own : archived, '');
+  await expectPast(scene, survivor, prefer === 'node' ? archived : own, '-other-past');
 }
 
 /**

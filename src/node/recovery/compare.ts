@@ -32,7 +32,7 @@ import { VOLUME_NAME_LENGTH_MAX } from '../../volume/core/volume-name.ts';
 import { type ArchivedMoment, momentFromArchive } from '../../volume/past/from-archive.ts';
 import type { FileState } from '../../volume/past/moment.ts';
 import { settingsToTake } from './archived-catalog.ts';
-import { hasGoneOn, type Pasts, pastsOf } from './pasts.ts';
+import { hasGoneOn, hasOutlivedGroup, type Pasts, pastsOf } from './pasts.ts';
 import { lineageInArchive, strangersIn, withStrangersApart } from './strangers.ts';
 
 /** What is compared. */
@@ -146,8 +146,7 @@ class Comparer {
     const { lineage } = rival ?? subject;
     const own = stateIn(rival);
     let pasts: Pasts = lineage === subject.lineage ? 'one' : 'two';
-    if (own !== null && offer.isNewer && hasGoneOn(this.#node.survived, own)) pasts = 'two';
-    if (own !== null && offer.isNewer && this.#hasReplacedEarlier(own, offer)) pasts = 'two';
+    if (own !== null && offer.isNewer && this.#hasBranched(subject, own, offer)) pasts = 'two';
     if (own !== null && pasts === 'one')
       pasts = await pastsOf(this.#sides.archive.reader, this.#node, own);
     const lineages = { lineage, archivedLineage: subject.lineage };
@@ -169,6 +168,16 @@ class Comparer {
     const side =
       byName.findLast(([name]) => name === subject.name || name === rival?.name)?.[1] ?? all;
     return { ...choice, otherPast: this.#freeNameAfter(subject), source: side ?? 'undecided' };
+  }
+
+  /** Finds the two pasts that a comparison of the node's own log does not show. */
+  #hasBranched({ lineage }: Subject, own: ConsistentState, offer: Offer): boolean {
+    const { survived } = this.#node;
+    return (
+      hasGoneOn(survived, own) ||
+      this.#hasReplacedEarlier(own, offer) ||
+      hasOutlivedGroup(this.#sides.archive.reader.manifest, survived, { lineage, own })
+    );
   }
 
   /** Whether the node has replaced the archive's group, and is not known to have had all of it. */

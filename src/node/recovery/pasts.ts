@@ -3,9 +3,11 @@
  * the one before, so one log follows another exactly if it passes through that one's last digest.
  */
 
+import type { GroupId } from '../../base/pure/ids.ts';
+import { ABSORBED_MS } from '../../base/pure/readings.ts';
 import { nullIf } from '../../base/system/failures.ts';
-import { type Archived, keyOf } from '../../cluster/archive/manifest.ts';
-import type { ComparedNode } from '../../cluster/archive/newer.ts';
+import { type Archived, keyOf, type Manifest } from '../../cluster/archive/manifest.ts';
+import { type ComparedNode, lineagesIn } from '../../cluster/archive/newer.ts';
 import type { Reader } from '../../cluster/archive/reader.ts';
 import type { Survived } from '../../cluster/catalog/survived.ts';
 import type { ConsistentState, LogPoint } from '../../cluster/databases/recovery-plan.ts';
@@ -44,6 +46,21 @@ export async function pastsOf(
 /** Whether the node has gone on since an earlier recovery, which did without the archive. */
 export function hasGoneOn({ logs }: Survived, { states, end }: ConsistentState): boolean {
   return end.index > (logs[states[0].group]?.index ?? Infinity);
+}
+
+/**
+ * Whether the node has written to a group after the archive had its successor. Only the times can
+ * show that once the group has left the archive. `lineage` is the archive's.
+ */
+export function hasOutlivedGroup(
+  manifest: Manifest,
+  survived: Survived,
+  { lineage, own }: { readonly lineage: GroupId; readonly own: ConsistentState },
+): boolean {
+  const [{ group }] = own.states;
+  if ((manifest.databases[keyOf(survived.cluster, group)]?.spans.length ?? 0) > 0) return false;
+  const groups = lineagesIn(manifest, survived).get(lineage) ?? [];
+  return groups.some(({ id, sinceMs }) => id > group && sinceMs + ABSORBED_MS < own.clockMs);
 }
 
 async function passesThrough(
