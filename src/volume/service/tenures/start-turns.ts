@@ -2,7 +2,7 @@
  * Lets few volumes start at a time. A start is mostly CPU time, so volumes that start together are
  * all as late as the last one, and starve the elections.
  *
- * A start that loses its turn goes on, beside the next one. Kubernetes' unmounts take such turns too.
+ * A start that loses its turn goes on, beside the next one. Kubernetes' unmounts take turns too.
  */
 
 import type { Scope } from '../../../base/system/scope.ts';
