@@ -45,7 +45,7 @@ const ROUNDS = {
   memory: SAFE,
 };
 
-test("a kill of the driver's container loses files only if its watchdog cannot leave", async (t) => {
+test("a kill of the driver's container loses files only with the watchdog in it", async (t) => {
   const [{ RepoTags: names }] = JSON.parse(await sh('.', `tar -xOf '${IMAGE}' manifest.json`));
   using folder = await copySystem('kubelet', guestFiles(names[0], Object.keys(ROUNDS)));
   fs.copyFileSync(IMAGE, join(folder.path, 'system/test/quorlite.tar'));

@@ -15,7 +15,7 @@ import { statefulSetOf } from './harness/objects.ts';
 const APPS = Array.from({ length: 20 }, (_, index) => `app${index}`);
 const ROUNDS = 3;
 
-/** Like most applications, it computes while it starts, and its request competes with quorlite's. */
+/** Like most applications, it computes at its start, and its request competes with quorlite's. */
 const POD = {
   containers: [
     {
@@ -80,5 +80,6 @@ async function stallsOf(kube: Kubernetes, machine: string): Promise<string> {
   const buckets = metrics.matchAll(/^nodejs_eventloop_delay_seconds_bucket\{le="(.+)"\} (\d+)/gm);
   const counts = new Map(buckets.map(([, limit, count]) => [limit, Number(count)]));
   const above = (limit: string): number => Number(counts.get('+Inf')) - Number(counts.get(limit));
-  return `stalls above 0.5 s: ${above('0.5')}, above 1 s: ${above('1')}, above 2.5 s: ${above('2.5')}`;
+  const texts = ['0.5', '1', '2.5'].map((seconds) => `above ${seconds} s: ${above(seconds)}`);
+  return `stalls ${texts.join(', ')}`;
 }

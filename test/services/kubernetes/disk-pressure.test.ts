@@ -70,7 +70,8 @@ async function fillAndWatch(kube: Kubernetes, machine: string): Promise<void> {
     machine,
     `surplus=$(stat -f -c '(%a - %b * ${FREE_PERCENT} / 100) * %S' /var/lib)
     fallocate -l $((surplus)) /var/lib/filler
-    setsid --fork sh -c "while stat -f -c '%a %b' /var/lib; do sleep 0.5; done" &>/var/log/free.log`,
+    watch="while stat -f -c '%a %b' /var/lib; do sleep 0.5; done"
+    setsid --fork sh -c "$watch" &>/var/log/free.log`,
   );
 }
 

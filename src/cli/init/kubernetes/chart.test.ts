@@ -49,7 +49,7 @@ test('init --helm writes only a Secret, and a later run changes only what was as
   assert(before.includes(key));
 });
 
-test("the record of the chart's cluster has the format that later releases must read", async (t) => {
+test("the record of the chart's cluster has the format that later releases read", async (t) => {
   const { dir, init } = setUp(t);
   await init('--helm');
   const text = fs.readFileSync(join(dir, 'cluster.json'), 'utf8');

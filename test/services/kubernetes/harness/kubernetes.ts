@@ -72,7 +72,7 @@ export class Kubernetes implements AsyncDisposable {
     return new Kubernetes(freshFolder(), { KUBE_DISK: size }).#open();
   }
 
-  /** Starts another Kubernetes, which has only the archives and the namespace's name of this one. */
+  /** Starts another Kubernetes, which shares only the archives and the namespace's name. */
   openSecond(): Promise<Kubernetes> {
     const variables = { KUBE_ARCHIVE: join(this.folder, 'state/archive') };
     return new Kubernetes(freshFolder(), variables, this.namespace).#open();

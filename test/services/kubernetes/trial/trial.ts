@@ -131,7 +131,7 @@ export class KubernetesTrial {
     for (const line of this.#driverErrors()) this.#errors.add(line);
   }
 
-  /** A probe's sync keeps all earlier changes, so only those after a mount's last one may be lost. */
+  /** A probe's sync keeps all earlier changes. Only those after a mount's last one may be lost. */
   async #noteUnsynced(sinceMs: number): Promise<void> {
     for (const victim of this.#workloads) {
       const writes = await probeWritesTo(this.#kube, victim);
