@@ -301,6 +301,8 @@ export async function missUploads(scene: BlobScene, count: number): Promise<Mach
   await scene.lead(await scene.active());
   await scene.run(upload('a'), upload('b'));
   await scene.expectKept();
+  // With a checkpoint at its log's end, the node proves its state alone. Else the pin keeps all.
+  await scene.compact();
   absent.crash('kill');
   await scene.run(...uploads(count));
   await scene.compact();
