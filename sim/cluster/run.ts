@@ -12,6 +12,7 @@ import { type Branch, BranchTaker } from './losses/branches.ts';
 import { SurvivorCheck } from './losses/survivors.ts';
 import { watchPhases } from './phases.ts';
 import type { Plan } from './plan.ts';
+import { releaseCombinedSignals } from './signals.ts';
 import { delayCatalogs } from './stale-catalogs.ts';
 import { States } from './states.ts';
 import type { Story } from './story.ts';
@@ -131,6 +132,7 @@ function isolate(world: World): DisposableStack {
   process.on('unhandledRejection', onRejection);
   patches.defer(() => process.off('unhandledRejection', onRejection));
   patches.adopt(banNondeterminism(), (ban) => ban.lift());
+  patches.use(releaseCombinedSignals());
   return patches;
 }
 
