@@ -30,7 +30,7 @@ export const SCRUB_STORIES: readonly Story[] = [
   { ...scripted('scrub', decay, (draw) => draw.pick([{}, WITNESSED])), weight: 15 },
   scripted('scrub/everywhere', decayEverywhere, WITNESSED),
   scripted('scrub/alone', decayAlone, ARCHIVED, { roles: voters(1), isScripted: true }),
-  scripted('scrub/read', readFromArchive, ARCHIVED, WITNESSED, NO_PASSES),
+  scripted('scrub/read', readFromArchive, ARCHIVED, WITNESSED, NO_PASSES, { isScripted: true }),
   scripted('scrub/resume', resumeAfterRepair, ARCHIVED, WITNESSED, NO_PASSES, { isScripted: true }),
   scripted('scrub/removal', removeIntact, WITNESSED, NO_PASSES),
   scripted('scrub/stopped', removeStopped, WITNESSED, NO_PASSES),
