@@ -53,7 +53,7 @@ export const reads: Part = {
         ...(writePercent === 0 ? [{ name: 'CRAQ in the paper', values: PAPER_RATIOS }] : []),
       ],
     }));
-    return { text: `${rates}\n\n${messages}`, plot: plot(panels) };
+    return { text: rates, details: messages, plot: plot(panels) };
   },
 };
 

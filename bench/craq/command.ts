@@ -16,6 +16,8 @@ import { latency, writes } from './writes.ts';
 
 const PARTS: Readonly<Record<string, Part>> = { reads, mix, uncapped, writes, latency };
 const NAMES = [...Object.keys(PARTS), 'recovery'];
+/** The page only sums up the other parts, whose figures depend on the machine and the release. */
+const PUBLISHED = new Set(['reads', 'mix', 'writes', 'recovery']);
 const DOCS = path.join(import.meta.dirname, '../../docs/internals');
 const CAP = 200;
 /**
@@ -35,7 +37,7 @@ export const CRAQ_HELP: string = `npm run bench -- craq [options]
   --parts LIST  the parts to run, from ${NAMES.join(', ')} (default: all)
   --cap N       rate limit of each node, in messages per second (default: ${CAP});
                 below ${REAL_TIME_CAP}, the nodes' timers are slowed in proportion
-  --write       replace the selected parts in docs/internals/chain-evaluation.md
+  --write       replace the tables and plots in docs/internals/chain-evaluation.md
 `;
 
 /** The parsed command line, with defaults filled in. */
@@ -88,7 +90,8 @@ export async function runCraq(options: CraqOptions, signal: AbortSignal): Promis
   for (const name of parts) {
     const section = PARTS[name]?.report(results) ?? (await recovery(context));
     console.log(`\n${section.text}`);
-    if (options.write)
+    if (section.details !== undefined) console.log(`\n${section.details}`);
+    if (options.write && PUBLISHED.has(name))
       publish(name, { ...section, text: `${section.text}\n\n<sub>${conditions}</sub>` });
   }
   if (runs.some((run) => results(run).isDisturbed))

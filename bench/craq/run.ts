@@ -53,6 +53,8 @@ export type Results = (run: Partial<Run>) => Sample;
 export interface Section {
   /** The report in Markdown. */
   readonly text: string;
+  /** Further tables, which are printed, but not written to the page. */
+  readonly details?: string;
   /** The plot in SVG format. */
   readonly plot?: string;
 }
