@@ -15,7 +15,7 @@ export class MemoryGroup implements AsyncDisposable {
   readonly #path = fs.mkdtempSync(`${PARENT}/quorlite-test-`);
 
   constructor(bytes: number) {
-    fs.writeFileSync(`${this.#path}/memory.limit_in_bytes`, String(bytes));
+    this.setLimit(bytes);
     fs.writeFileSync(`${this.#path}/memory.swappiness`, '0');
   }
 
@@ -32,6 +32,10 @@ export class MemoryGroup implements AsyncDisposable {
   /** The memory of its processes that is no copy of a file. */
   get anonymousBytes(): number {
     return this.#read('memory.stat', 'rss');
+  }
+
+  setLimit(bytes: number): void {
+    fs.writeFileSync(`${this.#path}/memory.limit_in_bytes`, String(bytes));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

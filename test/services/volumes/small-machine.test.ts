@@ -20,6 +20,7 @@ import { MEMORY_GROUP_NEEDS, MemoryGroup } from './memory-group.ts';
 const MACHINE_BYTES = 512e6;
 const UPLOAD_MB = Number(process.env.UPLOAD_MB ?? 1000);
 const VACUUM_MB = Number(process.env.VACUUM_MB ?? 300);
+const OWN_VACUUM_MB = 300;
 const STEP_MS = 600_000;
 
 const BUILT = `${ROOT}/dist/cli/main.js`;
@@ -55,23 +56,18 @@ assert.ok(
   'This test needs pocketbase: test/services/volumes/install pocketbase',
 );
 
-isolatedTest({
+const ISOLATION = {
   file: import.meta.filename,
-  name: 'PocketBase takes a large upload, a VACUUM and a failover on machines with 512 MB',
   own: 'processes',
   needs: `test -w /dev/fuse; sqlite3 -version; ${MEMORY_GROUP_NEEDS}`,
+} as const;
+
+isolatedTest({
+  ...ISOLATION,
+  name: 'PocketBase takes a large upload, a VACUUM and a failover on machines with 512 MB',
   scenario: async () => {
-    run('ip', 'link', 'set', 'lo', 'up');
     await using stack = new AsyncDisposableStack();
-    const groups = [0, 1, 2].map(() => stack.use(new MemoryGroup(MACHINE_BYTES)));
-    const machines = stack.use(await Machines.make(groups.length));
-    fs.mkdirSync(`${machines.root}/archive`);
-    const flags = ['--volume=data', `--archive=file://${machines.root}/archive`];
-    const nodes = groups.map((group, at) => {
-      prepare(machines, at, group);
-      return machines.start(at, [...flags, '--election-timeout=5s'], ['sh', '-ec', COMMAND]);
-    });
-    const logs = (): string => nodes.map(({ stderr }) => stderr).join('\n');
+    const { groups, machines, logs } = await startMachines(stack);
     const peaksMb: Record<string, number> = {};
     stack.defer(() => {
       fs.writeFileSync(installed('pocketbase', 'small-machine.log'), logs());
@@ -96,19 +92,62 @@ isolatedTest({
   },
 });
 
+// "Small machines" in docs/production/memory.md states this limit.
+isolatedTest({
+  ...ISOLATION,
+  name: "expected failure: a VACUUM with PocketBase's own settings needs more than 512 MB",
+  scenario: async () => {
+    await using stack = new AsyncDisposableStack();
+    const { groups, machines } = await startMachines(stack);
+    const { at, url } = await serving(machines);
+    await addRows(url, OWN_VACUUM_MB);
+    // At its limit, the machine would only reread its programs, for an unpredictable time.
+    groups[at].setLimit(4 * MACHINE_BYTES);
+    let peakBytes = 0;
+    using _sampling = setInterval(() => {
+      peakBytes = Math.max(peakBytes, groups[at].anonymousBytes);
+    }, 100);
+    await runSql(url, 'VACUUM');
+    assertRows(machines, at, OWN_VACUUM_MB);
+    assert.ok(peakBytes > MACHINE_BYTES, `The limit is gone: the peak was ${peakBytes} bytes`);
+  },
+});
+
+/** Starts PocketBase on three small machines, which end with `stack`. */
+async function startMachines(stack: AsyncDisposableStack) {
+  run('ip', 'link', 'set', 'lo', 'up');
+  const groups = [0, 1, 2].map(() => stack.use(new MemoryGroup(MACHINE_BYTES)));
+  const machines = stack.use(await Machines.make(groups.length));
+  fs.mkdirSync(`${machines.root}/archive`);
+  const flags = ['--volume=data', `--archive=file://${machines.root}/archive`];
+  const nodes = groups.map((group, at) => {
+    prepare(machines, at, group);
+    return machines.start(at, [...flags, '--election-timeout=5s'], ['sh', '-ec', COMMAND]);
+  });
+  const logs = (): string => nodes.map(({ stderr }) => stderr).join('\n');
+  return { groups, machines, logs };
+}
+
+async function addRows(url: string, megabytes: number): Promise<void> {
+  await runSql(url, 'CREATE TABLE filler (v)');
+  for (let left = megabytes; left > 0; left--) await runSql(url, MEGABYTE_OF_ROWS);
+}
+
+function assertRows(machines: Machines, at: number, megabytes: number): void {
+  const check = ['.timeout 60000', 'PRAGMA quick_check; SELECT count(*) FROM filler'];
+  const found = run('sqlite3', machines.path(at, 'data/data.db'), ...check);
+  assert.equal(found, `ok\n${megabytes * 1000}\n`);
+}
+
 async function runSteps(
   machines: Machines,
   step: <T>(name: string, work: () => Promise<T>) => Promise<T>,
 ): Promise<void> {
   const first = await step('start', () => serving(machines));
-  const sql = (text: string) => runSql(first.url, text);
   const sent = createHash('sha1');
   const path = await step('upload', () => upload(first.url, sent));
-  await step('rows', async () => {
-    await sql('CREATE TABLE filler (v)');
-    for (let left = VACUUM_MB; left > 0; left--) await sql(MEGABYTE_OF_ROWS);
-  });
-  await step('VACUUM', () => sql(LEAN_VACUUM));
+  await step('rows', () => addRows(first.url, VACUUM_MB));
+  await step('VACUUM', () => runSql(first.url, LEAN_VACUUM));
   await machines.kill(first.at);
   const { at, url } = await step('failover', () => serving(machines));
   await step('download', async () => {
@@ -118,9 +157,7 @@ async function runSteps(
     assert.equal(received.digest('hex'), sent.digest('hex'));
   });
   await step('archive', async () => {
-    const check = ['.timeout 60000', 'PRAGMA quick_check; SELECT count(*) FROM filler'];
-    const found = run('sqlite3', machines.path(at, 'data/data.db'), ...check);
-    assert.equal(found, `ok\n${VACUUM_MB * 1000}\n`);
+    assertRows(machines, at, VACUUM_MB);
     await findMachine(machines, 'a healthy archive', async (one) => {
       const status = await api.json<ArchiveStatus>(
         'GET',
