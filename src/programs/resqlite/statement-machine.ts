@@ -1,6 +1,6 @@
 /**
  * An example for `quorlite/raft` that replicates SQL statements. Each command is SQL text that
- * every node executes. docs/building-blocks/raft.md lists what could make nodes diverge, and how it
+ * every node executes. docs/internals/raft-core.md lists what could make nodes diverge, and how it
  * is prevented.
  */
 
