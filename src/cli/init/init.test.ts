@@ -72,6 +72,12 @@ test('init runs a command beside --containers, and not as root', async (t) => {
   });
 });
 
+test('the script of init advises a change of owner for all files of a volume', async (t) => {
+  const { init, read } = setUp(t);
+  await init('10.0.0.1 --app-user app --volume /srv/a -- go');
+  assert.match(read('n1/install'), /app cannot write \$volume\. Run 'chown -R app: \$volume'/);
+});
+
 test("init passes the application's command to systemd word for word", async (t) => {
   const { init, read, options } = setUp(t);
   await init(

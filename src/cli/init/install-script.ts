@@ -123,7 +123,7 @@ if [ ! -e ${DATA_DIRECTORY} ]; then
   folder ${shellWord(posix.dirname(folder))} "$user" ${appUser === null ? 700 : 755}
   folder "$volume" ${owner}
   as_user ${owner} test -w "$volume" ||
-    fail "${owner} cannot write $volume. Change its owner, and repeat this"
+    fail "${owner} cannot write $volume. Run 'chown -R ${owner}: $volume', and repeat this"
 fi`,
   );
 }
