@@ -39,6 +39,7 @@ const AFTER: Readonly<Record<string, string>> = {
   'quorlite run': MISTAKE,
   'volume cat': 'cmp original.png logo.png',
   '--path uploads': 'cmp original.png before/uploads/logo.png',
+  'earlier.db': 'test $(notes data) = 1; sqlite3 data/app.db "DELETE FROM note"',
   'restore --at': 'serves; cmp original.png data/uploads/logo.png; test $(notes data) = 1',
   'restore --undo': 'serves; test -e data/notes.txt; test $(notes data) = 0',
   '--from s3:': 'test $(notes srv/old-shop) = 1',
