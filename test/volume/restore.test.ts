@@ -68,7 +68,7 @@ test('a restore takes all volumes back, and can be undone', async () => {
 
   assert.match(
     await volume(machines, 'restore', '--at', '1h ago'),
-    /^1: .*did not have the volume then. Nothing has changed/,
+    /^1: .*did not have the volume then. Check the time, .* volume list. Nothing has changed/,
   );
   for (const [request, refusal] of [
     [{ undo: true }, /has had no restore/],

@@ -156,8 +156,10 @@ async function metadataAt(parts: Parts, volume: string, moment: Moment): Promise
   const timeline = await timelineOf(parts, name);
   const found =
     moment.index < Infinity ? timeline.resolve(name, moment) : timeline.holderAt(name, moment);
-  if (found === null)
-    throw new QuorliteError('not-kept', 'the cluster did not have the volume then');
+  if (found === null) {
+    const remedy = 'Check the time, and the name in quorlite volume list';
+    throw new QuorliteError('not-kept', `the cluster did not have the volume then. ${remedy}`);
+  }
   return found.holder.record?.id ?? null;
 }
 
