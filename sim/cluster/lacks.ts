@@ -62,6 +62,7 @@ function takenOver(manifest: Manifest): Manifest {
     catalog: catalogOf({ databases: [], operations: [] }),
     matched: null,
     names: new Map(),
+    leftOut: new Set(),
     start: null,
     timeMs: manifest.timeMs + 1,
     isOld: () => false,

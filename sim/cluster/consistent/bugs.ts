@@ -84,20 +84,32 @@ export const CONSISTENT_BUGS: Readonly<Record<string, Bug>> = {
     edits: [['volume/pin/room.ts', "state === 'unavailable'", 'false']],
   },
   'consistent: a left-out volume is forked': {
-    story: 'consistent/left-out',
+    story: 'consistent/left-out/commands',
     edits: [['volume/service/snapshots.ts', '(only.length === 0) await', '(false) await']],
   },
   'consistent: the last state of a left-out volume is restored': {
-    story: 'consistent/left-out',
+    story: 'consistent/left-out/commands',
     edits: [['volume/tables/left-out.ts', 'hasPosition || !wasLast', 'true']],
   },
   'consistent: a left-out volume is forked after its drop': {
-    story: 'consistent/left-out',
+    story: 'consistent/left-out/commands',
     edits: [['volume/tables/left-out.ts', 'await wasLeftOut(parts, metadata)', 'false']],
   },
   'consistent: an undo ends that a volume is left out': {
-    story: 'consistent/left-out',
-    edits: [['volume/past/restore-attempt.ts', 'load.made, true', 'load.made, false']],
+    story: 'consistent/left-out/commands',
+    edits: [['volume/past/restore-attempt.ts', "beginLeftOut(load.made, 'beginning')", '[]']],
+  },
+  'consistent: a second recovery gives a left-out volume a past': {
+    story: 'consistent/left-out/commands',
+    edits: [['volume/tables/left-out.ts', "since === 'recovery'", 'jumps.length > 0']],
+  },
+  'consistent: a recovery takes a left-out volume from the archive': {
+    story: 'consistent/left-out/recovered',
+    edits: [['volume/past/from-archive.ts', 'choice.archived.isLeftOut === true', 'false']],
+  },
+  'consistent: a restored cluster mounts a left-out volume': {
+    story: 'consistent/left-out/restored',
+    edits: [['cluster/archive/restore-cluster.ts', "beginLeftOut(made, 'beginning')", '[]']],
   },
   'consistent: a load on the node hides the other past': {
     story: 'survivor/two-pasts/replaced',

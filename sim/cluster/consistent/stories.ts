@@ -28,7 +28,7 @@ import {
   retireGroups,
 } from './gates.ts';
 import { type Lag, LagScene, type MissedOperation } from './lags.ts';
-import { useLeftOutVolume } from './left-out.ts';
+import { recoverLeftOutAgain, restoreLeftOutVolume, useLeftOutVolume } from './left-out.ts';
 
 const COPIED: Partial<Plan> = { recoveries: 4, losses: 0, skipsViews: true };
 
@@ -37,6 +37,10 @@ const AIMED: Partial<Plan> = { ...SHORT_LOGS, recoveries: 1, hasArchive: false }
 
 /** Only the pin keeps an earlier state. */
 const NO_HISTORY: Partial<Plan> = { historyBytesMax: 0 };
+
+const LEFT_OUT: Partial<Plan> = { ...AIMED, recoveries: 0, sleepAfterMs: 600_000 };
+
+const ARCHIVED: Partial<Plan> = { hasArchive: true, retentionMs: 3_600_000 };
 
 const WITNESSED: Partial<Plan> = { roles: [...voters(2), 'witness'] };
 
@@ -73,7 +77,9 @@ export const CONSISTENT_STORIES: readonly Story[] = [
   lagStory('full-disk/gives-way', giveWay, AIMED, NO_HISTORY),
   lagStory('full-disk/witness-supplies', catchUpFromWitness, AIMED, NO_HISTORY, WITNESSED),
   lagStory('full-disk/witness-lacks', outlastWitness, AIMED, NO_HISTORY, WITNESSED),
-  lagStory('left-out', useLeftOutVolume, AIMED, { recoveries: 0, sleepAfterMs: 600_000 }),
+  lagStory('left-out/commands', useLeftOutVolume, LEFT_OUT),
+  lagStory('left-out/recovered', recoverLeftOutAgain, LEFT_OUT, ARCHIVED),
+  lagStory('left-out/restored', restoreLeftOutVolume, LEFT_OUT, ARCHIVED),
   lagStory('aimed/checkpoint', outrunMetadata, AIMED, NO_HISTORY),
   lagStory('aimed/snapshot', replaceFiles, AIMED, NO_HISTORY),
   lagStory('aimed/unstored', replaceUnstoredFiles, AIMED, NO_HISTORY),

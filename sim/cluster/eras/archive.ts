@@ -109,6 +109,7 @@ export async function checkUpgrade({ cluster, states }: Setting): Promise<void> 
     catalog,
     matched: null,
     names: new Map(),
+    leftOut: new Set(),
     start: null,
     timeMs: manifest.timeMs,
     isOld: () => false,

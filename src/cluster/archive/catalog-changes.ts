@@ -28,6 +28,8 @@ export interface Goal {
   readonly matched: Catalog | null;
   /** The rows in the catalog's `names` of `groupsToCompare` and `openGroupsIn`, by group. */
   readonly names: ReadonlyMap<GroupId, readonly NameRow[]>;
+  /** Which of those groups are the metadata of a left-out volume. */
+  readonly leftOut: Pick<ReadonlySet<GroupId>, 'has'>;
   /** Set if this cluster took the place of an earlier one. */
   readonly start: Start | null;
   /** The time of the next log object. */
@@ -133,7 +135,9 @@ function describe(record: DatabaseRecord, known: Archived | undefined, goal: Goa
   const before = known ?? { name, sinceMs: timeMs, renames: [], spans: [], ending: null };
   const rows = goal.names.get(record.id) ?? [];
   const names = namesOf(before, { name, rows }, startOf(known, goal));
-  return { ...before, ...names, name, lineage, begins, endedMs, settings: settingsAnew(record) };
+  const settings = settingsAnew(record);
+  const described = { ...before, ...names, name, lineage, begins, endedMs, settings };
+  return goal.leftOut.has(record.id) ? { ...described, isLeftOut: true } : described;
 }
 
 /** Ends a group that was erased or has expired. The catalog still has the rows of its names. */

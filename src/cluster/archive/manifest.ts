@@ -49,6 +49,8 @@ export interface Archived extends Omit<Holder, 'namedMs' | 'order' | 'isReplaced
   readonly namedMs?: number;
   readonly order?: number;
   readonly settings: Partial<DatabaseSettings>;
+  /** Set for the metadata of a volume whose files may be of different times; see `left-out.ts`. */
+  readonly isLeftOut?: true;
   readonly spans: readonly Span[];
   /**
    * Null while entries may follow. `lost` if the last entries of an ended group were not found, and

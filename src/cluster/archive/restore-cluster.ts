@@ -20,12 +20,15 @@ import { type DatabaseSettings, metadataVolumeOf } from '../../sqlite/request/da
 import { readTyped } from '../../sqlite/result/typed-reader.ts';
 import { noted, notedStart, type Notes, readNotes } from '../catalog/archive-notes.ts';
 import { type Change, workOf } from '../catalog/ask.ts';
+import { beginLeftOut } from '../catalog/left-out.ts';
 import { isMetadataDatabase, MAIN } from '../catalog/names.ts';
 import { skipLostTenures } from '../catalog/tenures.ts';
-import { plan, unplan } from '../catalog/transitions.ts';
+import { decide, plan, unplan } from '../catalog/transitions.ts';
 import { USERS_TABLE } from '../catalog/users-table.ts';
 import { checkMinimum, checkNames } from '../control/chains.ts';
+import type { StagedOperation } from '../control/operations.ts';
 import { STEP_MS } from '../control/parts.ts';
+import { aborted } from '../control/staging.ts';
 import type { ClusterParts } from '../databases/cluster-parts.ts';
 import { makePages } from '../history/local-history.ts';
 import { publish } from '../history/publish.ts';
@@ -305,8 +308,10 @@ export class ClusterRestore {
       const check = (): void => {
         if (!agent.catalog.planned.has(name)) throw moved();
       };
+      const { isLeftOut = false } = choice.archived;
       const operation = {
         kind: 'restore',
+        ...(isLeftOut && { decideWithOthers: (staged: StagedOperation) => this.#leaveOut(staged) }),
         ...(name === MAIN && { confirm: () => this.#confirmUnused() }),
       } as const;
       const settings = settingsForNodes(parts, name, choice.archived.settings);
@@ -321,6 +326,13 @@ export class ClusterRestore {
       });
       logger.info?.('Restored a database', { database: name, state: momentText(point) });
     });
+  }
+
+  /** Decides the restore of a volume's metadata, which gets its name and its mark at once. */
+  async #leaveOut({ token, made, begins }: StagedOperation): Promise<void> {
+    const changes = [...beginLeftOut(made, 'beginning'), ...decide(token, begins)];
+    const { rows } = await this.#parts.table.change(changes, STEP_MS);
+    if (rows[0]?.['phase'] !== 'decided') throw aborted();
   }
 
   /** A node without the option may have accepted a write before it heard of the plan. */

@@ -5,6 +5,7 @@ import { timeAfter } from '../../base/pure/readings.ts';
 import { momentText } from '../../database/history/moment.ts';
 import type { WorkState } from '../background/reports.ts';
 import { notedOwner, readNotes, type Start } from '../catalog/archive-notes.ts';
+import { ALL_LEFT_OUT, leftOutIn } from '../catalog/left-out.ts';
 import type { Catalog } from '../catalog/records.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
 import { isWorn, WORN_MS_MAX } from './backlog.ts';
@@ -170,6 +171,7 @@ export class ArchiveWriter {
       ({ holder }) => holder,
     );
     const names = new Map(groups.map((group) => [group, rows.get(group) ?? []]));
+    const leftOut = leftOutIn(groups.length === 0 ? [] : await table.select(ALL_LEFT_OUT));
     const previousMs = this.#log.manifest.timeMs;
     const timeMs = timeAfter(previousMs, node.clock.calendar());
     if (timeMs < previousMs && matched === null) node.clock.noteAhead(previousMs);
@@ -178,6 +180,7 @@ export class ArchiveWriter {
       catalog,
       matched,
       names,
+      leftOut,
       start: this.#start,
       timeMs,
       isOld: this.#isOld,

@@ -7,7 +7,7 @@ import type { DatabaseMachine } from '../../database/machine/machine.ts';
 import { CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
 import type { KeptDatabase } from '../../replication/host/survivor.ts';
 import { ALL_NOTES, type Notes } from '../catalog/archive-notes.ts';
-import { ALL_LEFT_OUT, leftOutIn } from '../catalog/left-out.ts';
+import { ALL_LEFT_OUT, leftOutIn, type LeftOutSince } from '../catalog/left-out.ts';
 import { CatalogReader } from '../catalog/reader.ts';
 import type { Catalog } from '../catalog/records.ts';
 import { hashOfUsers, type Survived, survivedIn, type SurvivedLog } from '../catalog/survived.ts';
@@ -23,7 +23,7 @@ export interface SurvivingCatalog {
   readonly catalog: Catalog;
   readonly notes: Notes;
   /** See `left-out.ts`. Only the catalog of a stopped node has it. */
-  readonly leftOut?: ReadonlySet<GroupId>;
+  readonly leftOut?: ReadonlyMap<GroupId, LeftOutSince>;
 }
 
 /** Reads a catalog that has applied its whole log. */

@@ -13,6 +13,7 @@ import { clusterOf } from '../../cluster/archive/manifest.ts';
 import { damageOf } from '../../cluster/archive/reader.ts';
 import type { ArchiveSource } from '../../cluster/archive/restore.ts';
 import { rebuildExactly, salvage, type Salvaged } from '../../cluster/archive/salvage.ts';
+import { LEFT_OUT_REASON } from '../../cluster/catalog/left-out.ts';
 import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import { isWithin, LATEST, placeTime, timeText } from '../../database/history/moment.ts';
 import type { Index } from '../../replication/raft/entry.ts';
@@ -97,6 +98,11 @@ async function search(
     for (let choice: Choice | null = newest; choice !== null;) {
       // A dropped volume of the same name is no substitute for a damaged one.
       if (lack?.code === 'corrupt' && choice.archived.lineage !== asked?.archived.lineage) break;
+      // Its parts can be read, for a rescue.
+      if (choice.archived.isLeftOut === true && only.length === 0) {
+        lack ??= new QuorliteError('not-kept', `it was left out, as ${LEFT_OUT_REASON}`);
+        break;
+      }
       const rebuilt: Salvaged | string = await salvage(source, choice).catch(damageOf);
       const damage = typeof rebuilt === 'string' ? rebuilt : rebuilt.damage;
       if (damage !== null) lack ??= new QuorliteError('corrupt', damage);

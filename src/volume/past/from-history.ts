@@ -25,7 +25,7 @@ import { checkpointOf } from '../../database/history/recorder.ts';
 import { noData } from '../../database/requests/no-data.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { whenSwitched } from '../tables/databases.ts';
-import { fitsLeftOut, unfitState, wasLeftOut } from '../tables/left-out.ts';
+import { fitsLeftOut, leftOutSince, unfitState } from '../tables/left-out.ts';
 import type { VolumePath } from '../tables/volume-path.ts';
 import { type AskedMoment, type MetadataMoment, metadataMomentOf } from './asked-moment.ts';
 import type { Scanned } from './cut.ts';
@@ -99,7 +99,7 @@ export async function metadataFromHistory(
   const metadata = groups.find((one) => one.id === id);
   if (metadata === undefined) throw new QuorliteError('not-kept', 'its history has expired');
   await checkNotLost(parts.table, metadata.id, moment);
-  const isLeftOut = await wasLeftOut(parts, metadata.id);
+  const since = await leftOutSince(parts, metadata.id);
   const timeMs = Math.min(moment.clockMs, metadata.endedMs ?? Infinity);
   const read = async <T>(
     asking: AskingParts,
@@ -124,7 +124,10 @@ export async function metadataFromHistory(
           throw new QuorliteError('not-kept', 'that state was lost when the cluster was recovered');
         if (target.kind === 'undo') return await endOf(source, kept.get(group.id));
         const found = await scan(source, position, { ...bounds, time });
-        if (isLeftOut && !fitsLeftOut(metadata, rebuilt.point, !found.startsLate))
+        if (
+          since !== null &&
+          !fitsLeftOut({ ...metadata, since }, rebuilt.point, !found.startsLate)
+        )
           throw unfitState();
         return found;
       }),

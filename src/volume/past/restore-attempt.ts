@@ -10,7 +10,7 @@ import type { GroupId } from '../../base/pure/ids.ts';
 import { hexadecimal } from '../../base/pure/prng.ts';
 import { markHandled } from '../../base/system/failures.ts';
 import type { Change } from '../../cluster/catalog/ask.ts';
-import { setLeftOut } from '../../cluster/catalog/left-out.ts';
+import { beginLeftOut } from '../../cluster/catalog/left-out.ts';
 import { MAIN, metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import type { Catalog, DatabaseRecord } from '../../cluster/catalog/records.ts';
 import { begin, decide } from '../../cluster/catalog/transitions.ts';
@@ -174,7 +174,7 @@ class RestoreAttempt {
     const load = await this.#stage(moment.metadata, place);
     this.#metadataLoads.push(load.token);
     if (target.kind === 'undo' && (await wasLeftOut(this.#parts, target.folder)))
-      this.#leftOut.push(...setLeftOut(load.made, true));
+      this.#leftOut.push(...beginLeftOut(load.made, 'beginning'));
     return { volume, time: timeText(moment.clockMs), replaced: record.id, kept };
   }
 
