@@ -1,6 +1,7 @@
 import type { Bug } from '../bug.ts';
 
 const WATCH = 'cluster/archive/set-back.ts';
+const RELAY = 'cluster/control/barrier-relay.ts';
 
 /** Deliberate bugs in the comparison of an archive with its own cluster, by name. */
 export const SET_BACK_BUGS: Readonly<Record<string, Bug>> = {
@@ -18,17 +19,29 @@ export const SET_BACK_BUGS: Readonly<Record<string, Bug>> = {
   },
   'set-back: a command passes before the election': {
     story: 'set-back/late-majority',
-    edits: [['database/requests/write-barrier.ts', 'election !== null', 'false']],
+    edits: [['database/requests/write-barrier.ts', 'admission !== null', 'false']],
   },
   'set-back: a witness without an archive lets writes pass': {
     story: 'set-back/witness',
-    edits: [[WATCH, 'if (isWitnessIn(this.#parts, leader)) return;', '']],
+    edits: [[WATCH, 'if (isWitnessIn(this.#parts.node.host.config, leader)) return;', '']],
   },
   'set-back: a witness without an archive goes on leading': {
     story: 'set-back/witness',
     edits: [
-      ['cluster/archive/archiver.ts', 'isWitnessIn(shared.parts, catalog.leader()?.id)', 'false'],
+      [
+        'cluster/archive/archiver.ts',
+        'isWitnessIn(node.host.config, catalog.leader()?.id)',
+        'false',
+      ],
     ],
+  },
+  'set-back: a witness without an archive takes commands': {
+    story: 'set-back/unarchived-witness',
+    edits: [[RELAY, 'node.isWitness || ', '']],
+  },
+  'set-back: a replica without an archive takes commands': {
+    story: 'set-back/unarchived-replica',
+    edits: [[RELAY, "node.host.self.role === 'replica'", 'false']],
   },
   'set-back: only the writer refuses': {
     story: 'set-back/refusal',

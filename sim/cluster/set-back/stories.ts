@@ -43,6 +43,8 @@ export const SET_BACK_STORIES: readonly Story[] = [
   storyOf('alone', voters(1), tellRefusal),
   storyOf('late-majority', voters(3), tellLateMajority),
   storyOf('witness', [...voters(2), 'witness'], tellLeadingWitness),
+  storyOf('unarchived-witness', [...voters(2), 'witness'], tellUnarchivedMember),
+  storyOf('unarchived-replica', [...voters(3), 'replica'], tellUnarchivedMember),
   storyOf('unreachable', voters(3), tellUnreachable),
   storyOf('sound', voters(3), tellSound),
   storyOf('version', voters(1), tellVersion),
@@ -132,13 +134,30 @@ async function tellLeadingWitness(steps: ScriptSteps): Promise<void> {
       else if (!isBarred) deliver();
     };
   });
-  // A node without an archive guards none of the commands that it is sent itself.
-  const guarded = cluster.members.filter(({ isOffline }) => !isOffline);
-  await expectRefusals(steps, 10_000, guarded);
-  witness.isOffline = false;
-  witness.crash('kill');
-  witness.start();
+  await expectRefusals(steps, 10_000);
+  giveArchive(witness);
   await expectProblem(steps, archived);
+}
+
+/** The last member has no archive. It takes commands exactly when the voters do. */
+async function tellUnarchivedMember(steps: ScriptSteps): Promise<void> {
+  const { cluster, draw } = steps;
+  const member = must(cluster.members.at(-1), () => 'No member');
+  member.isOffline = true;
+  const archived = await setBack(steps, draw.pick(Object.keys(CHANGES)));
+  await expectRefusals(steps, 10_000, [member]);
+  giveArchive(member);
+  await expectProblem(steps, archived);
+  // The catalog keeps its note of the set-back if the cluster gives up its archive.
+  for (const machine of cluster.members) machine.isOffline = true;
+  restartAll(steps);
+  await steps.insist(member, 'add a user', ({ db }) => db.users.add('late', { perms: ['query'] }));
+}
+
+function giveArchive(machine: Machine): void {
+  machine.isOffline = false;
+  machine.crash('kill');
+  machine.start();
 }
 
 /** The cluster serves while it cannot know. It stops, with its application, once it does. */

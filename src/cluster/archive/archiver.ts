@@ -10,6 +10,7 @@ import { RetryPauses } from '../../base/pure/polling.ts';
 import { isError } from '../../base/pure/realms.ts';
 import { sleep } from '../../base/system/waiting.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
+import { isWitnessIn } from '../../replication/raft/config.ts';
 import { OVERDUE_MS, type WorkState } from '../background/reports.ts';
 import type { Scheduler } from '../background/scheduler.ts';
 import { type Notes, readNotes, restoreLossesIn, startIn } from '../catalog/archive-notes.ts';
@@ -21,7 +22,7 @@ import { type Access, EncryptedStore } from './encrypted-store.ts';
 import { ARCHIVE_FORMAT } from './keys.ts';
 import { Outdated } from './log-writer.ts';
 import type { Compress, Output } from './objects.ts';
-import { isWitnessIn, type SetBackWatch } from './set-back.ts';
+import type { SetBackWatch } from './set-back.ts';
 import { ArchiveSharing } from './sharing.ts';
 import { Sources } from './sources.ts';
 import { withDeadlines } from './store.ts';
@@ -219,7 +220,7 @@ export class Archiver {
       this.#teams = null;
       this.#sharing?.forget();
       // A witness without an archive does not know that it is in the way.
-      if (isWitnessIn(shared.parts, catalog.leader()?.id))
+      if (isWitnessIn(node.host.config, catalog.leader()?.id))
         await catalog.transferLeadership(null, STEP_MS);
       return this.setBack?.isAwaited === true ? FIRST_LOOK_MS : LOOK_MS;
     }

@@ -19,6 +19,7 @@ import type { ProblemReport } from '../../base/pure/problems/problem.ts';
 import { isOperational } from '../../base/system/failures.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
 import { barred } from '../../database/requests/write-barrier.ts';
+import { isWitnessIn } from '../../replication/raft/config.ts';
 import { hasQuorum } from '../../replication/raft/quorum.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import { NO_LONGER_AHEAD, noted, type Notes } from '../catalog/archive-notes.ts';
@@ -79,7 +80,7 @@ export class SetBackWatch {
   async run(catalog: Pick<ReplicatedDatabase, 'leader'>): Promise<void> {
     const { agent, node, logger, scope } = this.#parts;
     this.#catalog = catalog;
-    node.writeBarrier.election = (timeoutMs) =>
+    node.writeBarrier.admission = (timeoutMs) =>
       this.#stage === 'leader' ? null : agent.catchUp(timeoutMs);
     node.writeBarrier.delay = () => {
       this.#followStage();
@@ -181,7 +182,7 @@ export class SetBackWatch {
       // A leader without an archive, or with release 0.7, compares nothing.
       if (!hasCode(error, 'not-ready')) throw error;
       // A witness needs no archive, and its successor compares.
-      if (isWitnessIn(this.#parts, leader)) return;
+      if (isWitnessIn(this.#parts.node.host.config, leader)) return;
     }
     this.#release();
   }
@@ -239,11 +240,6 @@ export class SetBackWatch {
     const message = `Writes are refused: ${reasonOf(note)}`;
     return [{ kind: 'archive-ahead', message, remedy: REMEDY }];
   }
-}
-
-/** Whether a member is a witness, which cannot write the archive. */
-export function isWitnessIn({ node }: Parts, member: NodeId | undefined): boolean {
-  return node.members.some(({ id, role }) => id === member && role === 'witness');
 }
 
 function reasonOf({ place, what }: AheadNote): string {

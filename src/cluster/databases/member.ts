@@ -6,6 +6,7 @@ import { Scheduler } from '../background/scheduler.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
 import { CatalogTable } from '../catalog/table.ts';
 import { Agent } from '../control/agent.ts';
+import { relayBarrier } from '../control/barrier-relay.ts';
 import { CatchUps } from '../control/catch-ups.ts';
 import { awaitFirstCopies } from '../control/first-copies.ts';
 import { Losses } from '../control/losses.ts';
@@ -89,6 +90,7 @@ export function assembleMember(
   removalGate.checkRemaining = (leaving, deadline) => departureCheck.run(leaving, deadline);
   redundancy.own.damage = () => scrubber.repairs.countByGroup();
   parts.scope.spawn(awaitFirstCopies(parts));
+  relayBarrier(parts);
   node.opened.disks.onHung = (): void => {
     const error = sickDisk();
     for (const held of node.held.values()) held.refuseWaiting(error);

@@ -6,6 +6,7 @@ import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
 import type { DatabaseMachine } from '../../database/machine/machine.ts';
 import { CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
 import type { KeptDatabase } from '../../replication/host/survivor.ts';
+import { isWitnessIn } from '../../replication/raft/config.ts';
 import { ALL_NOTES, type Notes } from '../catalog/archive-notes.ts';
 import { ALL_LEFT_OUT, leftOutIn, type LeftOutSince } from '../catalog/left-out.ts';
 import { CatalogReader } from '../catalog/reader.ts';
@@ -47,7 +48,7 @@ export function remainsOf(
   databases: readonly KeptDatabase[],
 ): { readonly own: NodeLogs; readonly isBareWitness: boolean } {
   const { id, incarnation, cluster, config } = node;
-  const isWitness = config.members.some((one) => one.id === id && one.role === 'witness');
+  const isWitness = isWitnessIn(config, id);
   const ends = Object.fromEntries(databases.map((kept) => [kept.group, logCopyOf(kept).end]));
   const lastWriteMs = databases.reduce((ms, one) => Math.max(ms, one.lastWriteMs), 0);
   const onAll = databases.filter(

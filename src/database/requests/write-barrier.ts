@@ -18,8 +18,8 @@ export class WriteBarrier {
   /** A replaceable callback for the error of a write that has waited, or null. */
   refusal: () => QuorliteError | null = () => null;
 
-  /** A replaceable callback for the election that a change of the catalog waits for, or null. */
-  election: (timeoutMs: number) => Promise<void> | null = () => null;
+  /** A replaceable callback for what a change of the catalog waits for, or null. May reject. */
+  admission: (timeoutMs: number) => Promise<void> | null = () => null;
 
   get isOpen(): boolean {
     return this.delay() === null && this.refusal() === null;
@@ -31,8 +31,8 @@ export class WriteBarrier {
    * @throws {QuorliteError} the refusal, or that the catalog has no leader after `timeoutMs`
    */
   async pass(timeoutMs: number): Promise<void> {
-    const election = this.election(timeoutMs);
-    if (election !== null) await election;
+    const admission = this.admission(timeoutMs);
+    if (admission !== null) await admission;
     await this.delay();
     const refusal = this.refusal();
     if (refusal !== null) throw refusal;

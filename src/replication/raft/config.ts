@@ -57,3 +57,8 @@ export type ConfigStep =
   | { readonly kind: 'remove'; readonly id: NodeId }
   /** Updates a member's details, such as its addresses. Does not affect the quorum. */
   | { readonly kind: 'update'; readonly member: Member };
+
+/** Whether a node is a member, and a witness. */
+export function isWitnessIn({ members }: Pick<Config, 'members'>, id: NodeId | undefined): boolean {
+  return members.some((one) => one.id === id && one.role === 'witness');
+}

@@ -98,6 +98,8 @@ export const TOPIC = {
   archiveSample: 130,
   /** Asks the catalog's leader to answer when it has compared the archive with the cluster. */
   archiveCompared: 131,
+  /** Asks a voter whether a command may change the catalog. */
+  passBarrier: 132,
   /** Offers, copies or hands over the past of a database. It uses the channel for bulk data. */
   past: 32_810,
   /** Sends contents of files ahead of their entry, on the channel that the entry takes too. */

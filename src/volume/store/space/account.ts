@@ -11,6 +11,7 @@ import type { Scope } from '../../../base/system/scope.ts';
 import { freeBytesOf } from '../../../cluster/control/free-bytes.ts';
 import type { Parts } from '../../../cluster/control/parts.ts';
 import { failureOf } from '../../../database/state/failure.ts';
+import { isWitnessIn } from '../../../replication/raft/config.ts';
 import { freePagesIn } from '../../../sqlite/pages/first-page.ts';
 import type { PinnedPages } from '../../../sqlite/pages/versioned-pages.ts';
 import {
@@ -229,7 +230,7 @@ export class SpaceAccount {
 
   #facts(horizon: Horizon, addedBytes = 0): RoomFacts & { readonly node: NodeId } {
     const { id, host } = this.#parts.node;
-    const { voters, members } = host.config;
+    const { voters } = host.config;
     const bytesOf = ({ freeBytes, reclaimableBytes }: NodeSpace): number =>
       horizon === 'now' ? freeBytes : freeBytes + reclaimableBytes + addedBytes;
     const ownBytes = horizon === 'now' ? freeBytesOf(this.#parts) : bytesOf(spaceOf(this.#parts));
@@ -239,8 +240,7 @@ export class SpaceAccount {
       if (space === undefined) return node === id ? own : [];
       const unseenBytes = horizon === 'now' ? this.#sentBytes - space.sentBytes : 0;
       const bytes = bytesOf(space) - unseenBytes;
-      const isWitness = members.some((one) => one.id === node && one.role === 'witness');
-      return { node, bytes: isWitness ? witnessBytesOf(bytes) : bytes };
+      return { node, bytes: isWitnessIn(host.config, node) ? witnessBytesOf(bytes) : bytes };
     });
     const needed = fullestNeeded(answering, voters.length) ?? own;
     const { node, bytes } = needed.bytes < own.bytes ? needed : own;
