@@ -83,6 +83,10 @@ export const CONSISTENT_BUGS: Readonly<Record<string, Bug>> = {
     story: 'consistent/full-disk/witness-lacks',
     edits: [['volume/pin/room.ts', "state === 'unavailable'", 'false']],
   },
+  'consistent: the search skips a noted state': {
+    story: 'consistent/aimed/note',
+    edits: [['node/recovery/volume-search.ts', 'noted < below', 'false']],
+  },
   'consistent: a left-out volume is forked': {
     story: 'consistent/left-out/commands',
     edits: [['volume/service/snapshots.ts', '(only.length === 0) await', '(false) await']],

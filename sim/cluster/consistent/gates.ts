@@ -72,6 +72,13 @@ export async function replaceUnstoredFiles(lags: LagScene): Promise<void> {
   lags.copyDisk();
 }
 
+/** Only a note proves the node's state, and the metadata's log goes on without new positions. */
+export async function outrunNote(lags: LagScene): Promise<void> {
+  await replaceUnstoredFiles(lags);
+  await lags.readMetadata();
+  lags.copyDisk();
+}
+
 /** The node has received the snapshot of a database, and its files are still the old ones. */
 export async function beginInstallation(lags: LagScene): Promise<void> {
   const { scene, laggard, subjects } = lags;

@@ -3,6 +3,7 @@
 import { must } from '../../../src/base/pure/assert.ts';
 import { CleanupStack } from '../../../src/base/pure/cleanup-stack.ts';
 import type { GroupId } from '../../../src/base/pure/ids.ts';
+import { metadataDatabaseOf } from '../../../src/cluster/catalog/names.ts';
 import type { DatabaseRecord } from '../../../src/cluster/catalog/records.ts';
 import { volumeOf } from '../../../src/cluster/catalog/volume-rules.ts';
 import type { AttachScene } from '../attach/scene.ts';
@@ -144,6 +145,14 @@ export class LagScene implements Disposable {
     await this.scene.insist(machine, `load ${name}`, ({ db }) =>
       db.databases.load(name, uploadOf(fileWith(rows))),
     );
+  }
+
+  /** Reads the volume's metadata through its log, and waits until the node has synced that. */
+  async readMetadata(): Promise<void> {
+    await this.scene.insist(this.laggard, 'read the metadata', ({ db }) =>
+      db.database(metadataDatabaseOf('shop')).query('SELECT 1', [], { level: 'strong' }),
+    );
+    await this.scene.world.sleep(100);
   }
 
   /** Has the node's disk recovered as it is now, when the story has ended. */

@@ -136,13 +136,23 @@ export class VolumeSearch {
       // Of a damaged file, at most the empty state is left. Its creation may be any time ago.
       if (limits.entries().some(([token, limit]) => limit <= 0 && this.#isDamaged(token)))
         return 'damaged file';
-      const index = await lastIndexWhere({ from, below: metadata.index }, async (at) => {
+      const below = metadata.index;
+      const stored = await lastIndexWhere({ from, below }, async (at) => {
         const earlier = await this.#factsOf({ ...metadata, index: at });
         return earlier.missingBlobs.isDisjointFrom(missingBlobs) && isWithin(earlier, limits);
       });
-      if (index === null) return null;
+      // The stored positions say nothing about a noted state, so the search must not skip that.
+      const noted = this.#notedIndexOf(metadata.record);
+      const index = Math.max(stored ?? -1, noted < below ? noted : -1);
+      if (index < from) return null;
       metadata = { ...metadata, index };
     }
+  }
+
+  /** Returns the state of a metadata database that the volume's note describes, or Infinity. */
+  #notedIndexOf({ id, lineage }: DatabaseRecord): Index {
+    const note = this.#kept.pinned.notes.get(lineage);
+    return note?.kind === 'state' && note.group === id ? note.index : Infinity;
   }
 
   /** A note knows of commits that have no label, but has none of the later ones. */
