@@ -4,6 +4,7 @@
  *
  * A snapshot does not say where its commits stand in a volume's order. As the manual says, such a
  * catch-up ends some seconds later: when the metadata has their positions, or the node has asked.
+ * It can ask only once it has all other commits of the volume too.
  */
 
 import type { GroupId } from '../../../src/base/pure/ids.ts';
@@ -26,7 +27,7 @@ export interface Reached {
   readonly atMs: number;
 }
 
-/** Without faults, a node has asked the leaders about its snapshots within this time. */
+/** Without faults, a node has asked the leaders about a volume this long after its last commit. */
 const ASKED_MS = 9000;
 
 /** A node that lacks a commit for this long is behind, and does not just wait for a packet. */
@@ -47,6 +48,8 @@ export class NodeProgress {
   readonly #catchUps = new Map<GroupId, CatchUp[]>();
   /** The last snapshot of each group. */
   readonly #snapshots = new Map<GroupId, Reached>();
+  /** When the node has last got a commit of each group. */
+  readonly #gainedMs = new Map<GroupId, number>();
 
   constructor(commits: Commits) {
     this.#commits = commits;
@@ -83,9 +86,11 @@ export class NodeProgress {
 
   onApplied(reached: Reached, hasHappened: () => boolean): void {
     const { group, index, by } = reached;
-    if (by === 'copy' && index > (this.applied.get(group) ?? 0))
-      this.#snapshots.set(group, reached);
-    this.applied.set(group, Math.max(index, this.applied.get(group) ?? 0));
+    const before = this.applied.get(group) ?? 0;
+    if (by === 'copy' && index > before) this.#snapshots.set(group, reached);
+    if (before < (this.#commits.changesOf(group).at(-1)?.seen.index ?? 0))
+      this.#gainedMs.set(group, reached.atMs);
+    this.applied.set(group, Math.max(index, before));
     const { catalog } = this.#commits;
     const record = catalog?.databases.get(group);
     if (catalog === null || record === undefined) return;
@@ -105,9 +110,23 @@ export class NodeProgress {
 
   /** A script says that no fault has kept the node from the leaders lately. */
   onQuiet(nowMs: number): void {
-    const asked = [...this.#snapshots.values()].filter(({ atMs }) => atMs <= nowMs - ASKED_MS);
-    for (const { group } of asked) this.#snapshots.delete(group);
+    const { catalog } = this.#commits;
+    if (catalog === null) return;
+    const hasHadAll = (record: DatabaseRecord): boolean =>
+      this.#hasAll(record) && (this.#gainedMs.get(record.id) ?? 0) <= nowMs - ASKED_MS;
+    const asked = [...catalog.volumes.values()]
+      .map(({ lineage }) => recordsOf(catalog, lineage))
+      .filter((records) => records.every(hasHadAll))
+      .flat()
+      .filter(({ id }) => this.#snapshots.has(id));
+    for (const { id } of asked) this.#snapshots.delete(id);
     if (asked.length > 0) this.#lookAtAll(() => true);
+  }
+
+  #hasAll({ id, begins }: DatabaseRecord): boolean {
+    const commits = this.#commits;
+    const last = commits.changesOf(id).at(-1)?.seen.index ?? begins;
+    return commits.lives.get(id)?.closedTick === Infinity && (this.applied.get(id) ?? 0) >= last;
   }
 
   #lookAtAll(hasHappened: () => boolean): void {
@@ -131,10 +150,7 @@ export class NodeProgress {
     const records = recordsOf(commits.catalog, lineage);
     const own = recordsOf(this.catalog, lineage);
     if (records.map(({ id }) => id).join() !== own.map(({ id }) => id).join()) return false;
-    const hasAll = ({ id, begins }: DatabaseRecord): boolean =>
-      commits.lives.get(id)?.closedTick === Infinity &&
-      (this.applied.get(id) ?? 0) >= (commits.changesOf(id).at(-1)?.seen.index ?? begins);
-    if (!records.every(hasAll)) return false;
+    if (!records.every((record) => this.#hasAll(record))) return false;
     const [head] = own;
     if (head?.settings.volume === undefined) return true;
     const isSkipped = (group: GroupId, index: number): boolean =>

@@ -2,7 +2,6 @@
 
 import { FREE_BYTES } from '../../../src/base/disk/free-space.ts';
 import { problemsOf } from '../../../src/base/pure/problems/list.ts';
-import { metadataDatabaseOf } from '../../../src/cluster/catalog/names.ts';
 import { leaveFree, NO_BLOBS_BYTES } from '../blobs/full-disks.ts';
 import { blobFilesOf } from '../blobs/model.ts';
 import { append as appendTo, unlink, upload } from '../blobs/programs.ts';
@@ -71,33 +70,19 @@ export async function stayBehind(lags: LagScene): Promise<void> {
 export async function giveWay(lags: LagScene): Promise<void> {
   const { scene, worker, laggard } = lags;
   const third = scene.hosts.find((one) => one !== worker && one !== laggard) as Machine;
-  await refuseSnapshot(lags);
-  third.crash('power');
-  const endMs = scene.world.now + UPKEEP_MS;
-  // The problem lasts only until the snapshot is installed.
-  while (!hasProblem(lags, STATE_LOST) && scene.world.now < endMs) await scene.world.sleep(20);
-  if (!hasProblem(lags, STATE_LOST))
-    scene.world.violate('available', `a majority needs ${laggard.id}, and its pin stays`);
-  lags.copyDisk();
-  await scene.insist(worker, 'commit to the metadata', ({ db }) =>
-    db.database(metadataDatabaseOf('shop')).query('SELECT 1', [], { level: 'strong' }),
-  );
-  await expectNoProblem(lags);
-  lags.copyDisk();
-  third.start();
+  await goOnWithout(lags, third, async () => {
+    const endMs = scene.world.now + UPKEEP_MS;
+    // The problem lasts only until the snapshot is installed.
+    while (!hasProblem(lags, STATE_LOST) && scene.world.now < endMs) await scene.world.sleep(20);
+    if (!hasProblem(lags, STATE_LOST))
+      scene.world.violate('available', `a majority needs ${laggard.id}, and its pin stays`);
+    lags.copyDisk();
+  });
 }
 
 /** The active machine fails, and the witness has what the short node lacks. The volume goes on. */
-export async function catchUpFromWitness(lags: LagScene): Promise<void> {
-  const { scene, worker, laggard } = lags;
-  await refuseSnapshot(lags);
-  worker.crash('power');
-  await scene.insist(laggard, 'read the metadata', ({ db }) =>
-    db.database(metadataDatabaseOf('shop')).query('SELECT 1', [], { level: 'strong' }),
-  );
-  await expectNoProblem(lags);
-  lags.copyDisk();
-  worker.start();
+export function catchUpFromWitness(lags: LagScene): Promise<void> {
+  return goOnWithout(lags, lags.worker, () => Promise.resolve());
 }
 
 /** The same, but the witness had no room for it. The short node has the only state that is left. */
@@ -128,6 +113,23 @@ export async function deleteOnFullDisks(lags: LagScene): Promise<void> {
       `${machine.id} keeps the blobs of deleted files on a full disk`,
       () => blobFilesOf(machine).size === 0,
     );
+}
+
+/** A machine fails while the short node is behind. That node must catch up after `awaitRoom`. */
+async function goOnWithout(
+  lags: LagScene,
+  failing: Machine,
+  awaitRoom: () => Promise<void>,
+): Promise<void> {
+  await refuseSnapshot(lags);
+  failing.crash('power');
+  await awaitRoom();
+  await lags.readMetadata();
+  // The node has all commits, and has yet to prove that its snapshots fit together.
+  lags.copyDisk();
+  await expectNoProblem(lags);
+  lags.copyDisk();
+  failing.start();
 }
 
 /** The node sets a large SQLite file aside, and then lacks room for the metadata's snapshot. */
