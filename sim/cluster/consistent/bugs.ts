@@ -115,6 +115,10 @@ export const CONSISTENT_BUGS: Readonly<Record<string, Bug>> = {
     story: 'consistent/left-out/restored',
     edits: [['cluster/archive/restore-cluster.ts', "beginLeftOut(made, 'beginning')", '[]']],
   },
+  'consistent: the log of a replaced group is not compared': {
+    story: 'survivor/two-pasts/unaware',
+    edits: [['node/recovery/pasts.ts', 'other !== null && other !== own', 'false']],
+  },
   'consistent: a load on the node hides the other past': {
     story: 'survivor/two-pasts/replaced',
     edits: [['cluster/archive/newer.ts', 'survived.wasSetBack === true', 'false']],

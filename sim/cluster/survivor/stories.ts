@@ -13,12 +13,7 @@ import { ScriptSteps } from '../scripted/steps.ts';
 import type { States } from '../states.ts';
 import { type Story, variant } from '../story.ts';
 import { setUp } from '../work.ts';
-import {
-  SHORT_RETENTION_MS,
-  tellExpiredGroups,
-  tellSameNumbers,
-  tellTwoPasts,
-} from './two-pasts.ts';
+import { SHORT_RETENTION_MS, tellSameNumbers, tellTwoPasts } from './two-pasts.ts';
 
 const ARCHIVED: Partial<Plan> = {
   roles: voters(3),
@@ -41,16 +36,30 @@ export const SURVIVOR_STORIES: readonly Story[] = [
     draw.pick([{}, SHORT_LOGS]),
   ),
   ...(['node', 'archive'] as const).map((prefer) =>
-    storyOf(`survivor/two-pasts/${prefer}`, (scene) => tellTwoPasts(scene, prefer), TWO_PASTS),
+    storyOf(
+      `survivor/two-pasts/${prefer}`,
+      (scene) => tellTwoPasts(scene, prefer, 'neither'),
+      TWO_PASTS,
+    ),
   ),
   storyOf(
     'survivor/two-pasts/replaced',
-    (scene) => tellTwoPasts(scene, scene.draw.pick(['node', 'archive']), 'load'),
+    (scene) => tellTwoPasts(scene, scene.draw.pick(['node', 'archive']), 'node'),
     TWO_PASTS,
   ),
-  storyOf('survivor/two-pasts/expired', tellExpiredGroups, TWO_PASTS, {
-    retentionMs: SHORT_RETENTION_MS,
-  }),
+  storyOf(
+    'survivor/two-pasts/expired',
+    (scene) => tellTwoPasts(scene, scene.draw.pick(['node', 'archive']), 'archive'),
+    TWO_PASTS,
+    {
+      retentionMs: SHORT_RETENTION_MS,
+    },
+  ),
+  storyOf(
+    'survivor/two-pasts/unaware',
+    (scene) => tellTwoPasts(scene, scene.draw.pick(['node', 'archive']), 'unaware node'),
+    TWO_PASTS,
+  ),
   storyOf('survivor/two-pasts/same-numbers', tellSameNumbers, TWO_PASTS),
 ];
 

@@ -22,16 +22,22 @@ type Past = Readonly<Record<'shop' | 'orders', SubjectState>>;
 /** Within this time, all nodes and a working archive have a change. */
 const ARCHIVED_MS = 8000;
 
-/** How long the archive of `tellExpiredGroups` keeps an ended group. */
+/** How long the archive keeps an ended group, if its own past replaces the common ones. */
 export const SHORT_RETENTION_MS = 20_000;
 
 const EXPIRED_MS = 3 * SHORT_RETENTION_MS;
 
-/** Either past may have the longer logs. With `load`, the node's has ended the common group. */
+/** The past that ends the common groups. An `unaware node` never reaches its archive again. */
+type Replacer = Side | 'unaware node' | 'neither';
+
+/**
+ * Either past may have the longer logs. If the archive's replaces the common groups, these leave
+ * the archive before the disks go back.
+ */
 export async function tellTwoPasts(
   scene: AttachScene,
   prefer: Side,
-  verb: 'write' | 'load' = 'write',
+  replacer: Replacer,
 ): Promise<void> {
   const { world, draw } = scene;
   const survivor = draw.pick(scene.hosts);
@@ -40,37 +46,15 @@ export async function tellTwoPasts(
   await subjects.step('shop');
   await subjects.step('orders');
   const common = await write(scene, subjects);
-  const archived = await setBackAfter(scene, () => write(scene, subjects));
+  const change = replacer === 'archive' ? replaceAndExpire : write;
+  const archived = await setBackAfter(scene, () => change(scene, subjects));
   for (const [subject, state] of Object.entries(common)) subjects.model.reset(subject, state);
-  const own = await write(scene, subjects, verb);
-  if (verb === 'load') await reachArchive(scene);
+  const own = await write(scene, subjects, replacer.endsWith('node') ? 'load' : 'write');
+  if (replacer === 'node') await reachArchive(scene);
   await recoverWith(scene, survivor, prefer);
   await expectPast(scene, survivor, prefer === 'node' ? own : archived, '');
   await expectPast(scene, survivor, prefer === 'node' ? archived : own, '-other-past');
   world.count('recoveries with two pasts');
-}
-
-/** The archive's past has replaced both common groups, and these have since left the archive. */
-export async function tellExpiredGroups(scene: AttachScene): Promise<void> {
-  const { world, draw } = scene;
-  const survivor = draw.pick(scene.hosts);
-  const prefer = draw.pick(['node', 'archive'] as const);
-  const subjects = new Subjects(scene, survivor, new RecoveryModel(SUBJECTS));
-  world.isWorking = false;
-  await subjects.step('shop');
-  await subjects.step('orders');
-  const common = await write(scene, subjects);
-  const archived = await setBackAfter(scene, async () => {
-    await subjects.restore(['shop'], await subjects.mark());
-    const past = await write(scene, subjects, 'load');
-    await scene.pause(EXPIRED_MS);
-    return past;
-  });
-  for (const [subject, state] of Object.entries(common)) subjects.model.reset(subject, state);
-  const own = await write(scene, subjects);
-  await recoverWith(scene, survivor, prefer);
-  await expectPast(scene, survivor, prefer === 'node' ? own : archived, '');
-  await expectPast(scene, survivor, prefer === 'node' ? archived : own, '-other-past');
 }
 
 /**
@@ -155,7 +139,14 @@ async function write(
   return { shop: subjects.model.stateOf('shop'), orders: subjects.model.stateOf('orders') };
 }
 
-/** The cluster finds that the archive is ahead. Nothing else shows that of an ended group. */
+async function replaceAndExpire(scene: AttachScene, subjects: Subjects): Promise<Past> {
+  await subjects.restore(['shop'], await subjects.mark());
+  const past = await write(scene, subjects, 'load');
+  await scene.pause(EXPIRED_MS);
+  return past;
+}
+
+/** The cluster finds that the archive is ahead. */
 async function reachArchive(scene: AttachScene): Promise<void> {
   scene.cluster.bucket.isDown = false;
   await scene.pause(2 * ARCHIVED_MS);

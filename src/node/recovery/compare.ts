@@ -28,11 +28,12 @@ import {
 } from '../../cluster/databases/recovery-plan.ts';
 import type { SurvivingCatalog } from '../../cluster/databases/surviving-data.ts';
 import { LATEST } from '../../database/history/moment.ts';
+import type { HistoryStore } from '../../database/history/store.ts';
 import { VOLUME_NAME_LENGTH_MAX } from '../../volume/core/volume-name.ts';
 import { type ArchivedMoment, momentFromArchive } from '../../volume/past/from-archive.ts';
 import type { FileState } from '../../volume/past/moment.ts';
 import { settingsToTake } from './archived-catalog.ts';
-import { hasGoneOn, hasOutlivedGroup, type Pasts, pastsOf } from './pasts.ts';
+import { hasEndedOtherLog, hasGoneOn, hasOutlivedGroup, type Pasts, pastsOf } from './pasts.ts';
 import { lineageInArchive, strangersIn, withStrangersApart } from './strangers.ts';
 
 /** What is compared. */
@@ -42,6 +43,7 @@ export interface Sides {
   readonly found: SurvivingCatalog;
   readonly own: readonly OwnSubject[];
   readonly hasState: HasState;
+  readonly history: Pick<HistoryStore, 'entries'>;
   readonly preference: Preference;
 }
 
@@ -56,8 +58,12 @@ interface Offer extends Pick<ArchiveChoice, 'change' | 'clockMs' | 'states' | 'w
 const OTHER_PAST = '-other-past';
 
 /** @throws {QuorliteError} `disk` if the archive cannot be read; `disk-full` */
-export function compareWithArchive(sides: Sides): Promise<Comparison> {
-  return new Comparer(sides).run();
+export async function compareWithArchive(sides: Sides): Promise<Comparison> {
+  const { archive, survived, history } = sides;
+  // A cluster that has never reached its archive again does not know that it was set back.
+  const wasSetBack =
+    survived.wasSetBack ?? (await hasEndedOtherLog(archive.reader, survived, history));
+  return await new Comparer({ ...sides, survived: { ...survived, wasSetBack } }).run();
 }
 
 /** Returns the archive's last consistent state of a volume, or the damage that prevents it. */

@@ -127,6 +127,7 @@ async function comparisonWith(
     survived: archive.survived,
     found,
     hasState,
+    history: node.history,
   });
 }
 

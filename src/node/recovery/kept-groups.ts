@@ -48,7 +48,7 @@ export class KeptGroups {
   readonly dataPath: string;
   /** The last entry of each living group that was opened. */
   readonly ends: Map<GroupId, LogPoint> = new Map();
-  readonly #history: HistoryStore;
+  readonly history: HistoryStore;
   readonly #pace: Pace;
   readonly #unusable: ReadonlySet<GroupId>;
   /** The group and the digest of each checkpoint that was opened. */
@@ -70,7 +70,7 @@ export class KeptGroups {
     );
     this.#pace = new Pace(clock, null);
     const limits = { bytesMax: Infinity, temporaryPath: null };
-    this.#history = new HistoryStore({
+    this.history = new HistoryStore({
       disk,
       clock,
       logger,
@@ -78,7 +78,7 @@ export class KeptGroups {
       ...limits,
     });
     // Without its timer, the store deletes nothing.
-    this.#history.close();
+    this.history.close();
   }
 
   /** It knows only the checkpoints of groups that were opened. */
@@ -89,7 +89,7 @@ export class KeptGroups {
       this.#checkpoints.has(`${group} ${state.digest}`) ||
       isIn(this.#logOf(group)) ||
       isIn(this.pinned.blocksOf(group)) ||
-      statesInHistory(this.#history)(group, state)
+      statesInHistory(this.history)(group, state)
     );
   };
 
@@ -135,10 +135,10 @@ export class KeptGroups {
     const snapshot = await this.#openUnfinishedSnapshot(group, own, stack);
     const log = this.#logOf(group);
     add(snapshot, { store: NO_HISTORY, log, isLiving });
-    const retired = own?.mark ? null : await openFiles(this.#history.options.path, String(group));
+    const retired = own?.mark ? null : await openFiles(this.history.options.path, String(group));
     // Without a checkpoint, the entries may still lead on from the empty state.
     const base = (retired?.mark ? retired : own) ?? (isLiving || retired ? EMPTY : null);
-    add(base, { store: this.#history, log, isLiving: isLiving && snapshot === null });
+    add(base, { store: this.history, log, isLiving: isLiving && snapshot === null });
     if (this.pinned.rows.has(group)) {
       const aside = this.pinned.awaitsBase(group)
         ? own

@@ -54,7 +54,7 @@ export async function plannerFor(survivor: Survivor, request: PlanRequest): Prom
   const { found, unfinished } = survivor;
   using _room = useRoomOfRecovery(survivor.ports.disk);
   const kept = new KeptGroups(survivor);
-  const { makePages, hasState } = kept;
+  const { makePages, hasState, history } = kept;
   // An interrupted recovery may have replaced databases, but has kept copies of their states.
   const own = unfinished?.plan?.own ?? (await findOwnSubjects(kept).catch(explainRoom));
   const comparison = acceptsLoss ? executedComparison(survivor) : null;
@@ -78,7 +78,15 @@ export async function plannerFor(survivor: Survivor, request: PlanRequest): Prom
         newer: newerInArchive(manifest, { survived, hasState, laterCatalog }),
       };
     }
-    const sides = { archive: { reader, makePages }, survived, found, own, hasState, preference };
+    const sides = {
+      archive: { reader, makePages },
+      survived,
+      found,
+      own,
+      hasState,
+      history,
+      preference,
+    };
     const compared = earlierComparison(survivor, reader) ?? (await compareWithArchive(sides));
     return { plan: { ...plan, comparison: compared }, survived, newer: compared.newer };
   };
