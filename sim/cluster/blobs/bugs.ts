@@ -171,6 +171,10 @@ export const BLOB_BUGS: Readonly<Record<string, Bug>> = {
     story: 'blobs/long-log',
     edits: [['replication/host/snapshots/catch-up.ts', 'this.#port.isLogOverlong()', 'false']],
   },
+  'blobs: a reader misses the repair of another': {
+    story: 'src/database/blobs/volume-blobs.test.ts',
+    edits: [[BLOBS, '(chunks))) this.#takeOwn(chunks);', '(chunks))) return shortfall;']],
+  },
   'blobs: verify repairs nothing': {
     story: 'blobs/repair',
     edits: [[BLOBS, 'await this.#replace(chunks);', ';']],

@@ -14,7 +14,9 @@ export interface BlobNode {
 }
 
 /** Returns three nodes that answer each other directly. */
-export function makeBlobNodes(): Record<'a' | 'b' | 'c', BlobNode> {
+export function makeBlobNodes(
+  archive: BlobParts['archive'] = null,
+): Record<'a' | 'b' | 'c', BlobNode> {
   const read: BlobParts['peers']['read'] = (name, { id, ...span }) => {
     const node = nodes[name as keyof typeof nodes];
     if (node.isDown) return Promise.resolve(null);
@@ -32,7 +34,7 @@ export function makeBlobNodes(): Record<'a' | 'b' | 'c', BlobNode> {
       peers: { read },
       others: () => others,
       onSyncFailed: (error) => void failedSyncs.push(error),
-      archive: null,
+      archive,
       onLost: () => {},
       onSyncSlow: () => {},
     };

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 
 import { toHex } from '../../base/pure/bytes.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
+import { nextTurn } from '../../base/system/waiting.ts';
 import { Pace } from '../history/pace.ts';
 import { decodeEntry, encodeEntry, FIRST_DIGEST, NO_BODY } from '../state/entry.ts';
 import { emptyBlob, pieceAfter, storedAt } from './format.ts';
@@ -107,4 +108,20 @@ test('VolumeBlobs.fetch() goes on without a chunk only if all members have lost 
   await checkRead(b, 65_536);
   assert.equal(await b.blobs.verify(ref, new Pace(SYSTEM_CLOCK, null)), false);
   assert.deepEqual([...b.blobs.lost], [ID]);
+});
+
+test('VolumeBlobs takes a repair that was made while it waited for the archive', async () => {
+  const silence = Promise.withResolvers<null>();
+  const { a, b, c } = makeBlobNodes(() => silence.promise);
+  await store(a, b, c);
+  for (const node of [a, b, c]) damage(node, 5);
+  const reading = checkRead(a);
+  const verifying = a.blobs.verify(ref, new Pace(SYSTEM_CLOCK, null));
+  await nextTurn(SYSTEM_CLOCK);
+  b.blobs.files.write(ID, FIRST.from, FIRST.stored);
+  await checkRead(a);
+  silence.resolve(null);
+  await reading;
+  assert.equal(await verifying, true);
+  assert.deepEqual([...a.blobs.lost], []);
 });

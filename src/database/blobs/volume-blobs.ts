@@ -197,16 +197,22 @@ export class VolumeBlobs {
 
   #readOwn(ref: BlobRef, span: BlobSpan): GatheredChunks {
     const chunks = new GatheredChunks(ref, span);
-    const whole = must(chunks.missing, () => `A span of ${ref.id} is empty`);
-    const stored = this.files.read(ref.id, whole);
-    noteBufferGarbage(stored.length);
-    chunks.take(stored);
+    this.#takeOwn(chunks);
     return chunks;
   }
 
   async #askAll(chunks: GatheredChunks): Promise<Shortfall | null> {
     const shortfall = await this.#askOthers(chunks);
-    return (await this.#askArchive(chunks)) ? null : shortfall;
+    // Another task may have repaired this node's copy while the questions were under way.
+    if (!(await this.#askArchive(chunks))) this.#takeOwn(chunks);
+    return chunks.missing === null ? null : shortfall;
+  }
+
+  #takeOwn(chunks: GatheredChunks): void {
+    const missing = must(chunks.missing, () => `No chunk of ${chunks.ref.id} is missing`);
+    const stored = this.files.read(chunks.ref.id, missing);
+    noteBufferGarbage(stored.length);
+    chunks.take(stored);
   }
 
   /** Returns whether no chunk is missing any more. */
