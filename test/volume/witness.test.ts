@@ -7,29 +7,24 @@
  */
 
 import assert from 'node:assert/strict';
-import { appendFileSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
-import path from 'node:path';
+import { appendFileSync, readFileSync, rmSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 
 import type { RedundancyReport } from '../../src/base/pure/redundancy.ts';
-import type { NodeSpec } from '../../src/cli/processes.ts';
 import { until } from '../cluster/nodes.ts';
 import { runProgram } from '../cluster/program.ts';
-import { FaultCluster, STABLE_LEADER } from '../fault/cluster.ts';
+import { FaultCluster } from '../fault/cluster.ts';
 import { Network, NETWORK_NEEDS } from '../fault/network.ts';
 import { SmallDisk } from '../fault/small-disk.ts';
 import { ask, isAcknowledged, numberIn, read, write } from '../fault/sql.ts';
-import { IDLE, processTests, sh } from './volume-test.ts';
+import { specsIn, volumeOf, WITNESS } from './two-machines.ts';
+import { processTests, sh } from './volume-test.ts';
 
 const test = processTests(import.meta.filename, NETWORK_NEEDS);
 
 const FILES_MB = Number(process.env['FILES_MB'] ?? 60);
 const FILE_MB = 10;
-const WITNESS = 2;
 const WAIT_MS = 120_000;
-
-/** `Network` mounts this folder for the test alone, so a killed node's mount needs no cleanup. */
-const HOMES = '/run/netns/homes';
 
 /** A megabyte of rows. With each file, one goes to `main`, and one to the volume's SQLite file. */
 const INSERT = `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 1000)
@@ -85,25 +80,6 @@ test('with too small a disk on the witness, writes go on and status shows an err
   await untilHealthy(cluster);
   assert.equal((await status()).code, 0);
 });
-
-function specsIn(network: Network, directory: string): NodeSpec[] {
-  const specs = network.specs(directory);
-  const founders = specs.slice(0, WITNESS).map(({ peer }) => peer);
-  const common = ['--join', founders.join(), '--cluster-secret', 'test', '--allow-anonymous'];
-  common.push(...STABLE_LEADER);
-  return specs.map((spec, at) => {
-    if (at === WITNESS)
-      return { ...spec, args: [...common, '--role', 'witness', '--memory', '256MiB'] };
-    const home = homeOf(at);
-    mkdirSync(home, { recursive: true });
-    return {
-      ...spec,
-      command: 'run',
-      prefix: [...spec.prefix, 'env', '-C', home],
-      args: [...common, '--bootstrap-expect', '2', '--volume', 'data', '--', ...IDLE],
-    };
-  });
-}
 
 async function prepare(cluster: FaultCluster): Promise<Site> {
   const findActive = (): number | null => [0, 1].find((at) => hasStarted(cluster, at)) ?? null;
@@ -163,14 +139,6 @@ async function failOver(site: Site, name: string, letStandbyRun: () => void): Pr
 
 function hasStarted(cluster: FaultCluster, at: number): boolean {
   return /^started \d+/m.test(cluster.output(at));
-}
-
-function homeOf(at: number): string {
-  return path.join(HOMES, `home-${at}`);
-}
-
-function volumeOf(at: number): string {
-  return path.join(homeOf(at), 'data');
 }
 
 function checksumAt(url: string): Promise<number> {

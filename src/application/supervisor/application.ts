@@ -5,11 +5,14 @@ import type { NodeId } from '../../base/pure/ids.ts';
 import { problemsOf } from '../../base/pure/problems/list.ts';
 import { unprotectedFilesIn } from '../../base/pure/problems/views.ts';
 import { whenAborted } from '../../base/system/waiting.ts';
+import { JointStop } from '../../cluster/control/joint-stop.ts';
+import { Peers } from '../../cluster/control/peers.ts';
 import { RollCall } from '../../cluster/control/roll-call.ts';
 import { Tenure } from '../../cluster/control/tenure.ts';
-import { Watch } from '../../cluster/control/watch.ts';
+import { tenuresByHolder, Watch } from '../../cluster/control/watch.ts';
 import type { ClusterParts } from '../../cluster/databases/cluster-parts.ts';
 import type { DatabaseRegistry } from '../../cluster/local/registry.ts';
+import { TOPIC } from '../../replication/replica/topics.ts';
 import { Volumes } from '../../volume/service/volumes.ts';
 import type { LocalFolder } from '../../volume/tables/local-folder.ts';
 import type { ProxyCounts, ProxyExchange } from '../proxy/exchange.ts';
@@ -50,6 +53,8 @@ export class Application {
   readonly kubernetes: { unready: string | null } = { unready: null };
   /** Null until the node is a member. */
   volumeReports: Volumes['reports'] | null = null;
+  /** Null until the node is a member. */
+  jointStop: JointStop | null = null;
   readonly #proxy: ProxySettings | null;
   readonly #local: LocalFiles | null;
   readonly #folders: ReadonlyMap<string, LocalFolder> | null;
@@ -151,6 +156,7 @@ export class Application {
     const proxyParts = proxyPartsOf({ ...parts, exchange }, this, successors);
     const proxy = new ApplicationProxy(proxyParts, this.#proxy);
     this.volumeReports = volumes.reports;
+    this.jointStop = jointStopOf(parts, volumes);
     this.#exchange = exchange;
     this.#entered.resolve({ parts, proxy, exchange, successors, watch, rollCall, files, volumes });
     parts.scope.spawn(watch.run());
@@ -204,4 +210,15 @@ export class Application {
     const unprotected = unprotectedFilesIn(problemsOf(entered.parts.logger));
     return { id, ...supervisor.report, volumes, hasRoom, unprotected };
   }
+}
+
+function jointStopOf({ agent, node, scope }: ClusterParts, volumes: Volumes): JointStop {
+  const peers = new Peers<null>(node, TOPIC.jointStop, () => jointStop.answer());
+  const jointStop: JointStop = new JointStop({
+    scope,
+    holders: () => [...tenuresByHolder(agent.catalog).keys()].filter((id) => id !== node.id),
+    ask: (holder, patience) => peers.ask(holder, null, patience),
+    mayHaveUnsynced: () => volumes.mayHaveUnsynced,
+  });
+  return jointStop;
 }

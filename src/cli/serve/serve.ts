@@ -1,4 +1,4 @@
-import { once } from 'node:events';
+import { addAbortListener, once } from 'node:events';
 import { flushCompileCache } from 'node:module';
 import { isatty } from 'node:tty';
 import { pathToFileURL } from 'node:url';
@@ -124,9 +124,11 @@ async function accompany(
 ): Promise<number | Error | null> {
   const stopped = new AbortController();
   void node.stopped.then(() => stopped.abort());
+  using _signal = addAbortListener(asked, () => node.application.jointStop?.onSignal());
   try {
     const code = await companion(node, AbortSignal.any([asked, stopped.signal]));
     if (stopped.signal.aborted && !asked.aborted) return await node.stopped;
+    if (asked.aborted) await node.application.jointStop?.awaitHolders();
     await node.stop();
     return code;
   } catch (error) {

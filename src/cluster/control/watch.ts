@@ -161,7 +161,8 @@ export function decodeClaims(answer: Uint8Array): TenureSubject[] {
   return answer[0] === 1 ? [APPLICATION, ...volumes] : volumes;
 }
 
-function tenuresByHolder({ active, volumeTenures }: Catalog): Map<NodeId, TenureId[]> {
+/** Returns the tenures of each node that has any. */
+export function tenuresByHolder({ active, volumeTenures }: Catalog): Map<NodeId, TenureId[]> {
   const tenures = new Map<NodeId, TenureId[]>();
   for (const [subject, { term: tenure, node }] of [
     [APPLICATION, active] as const,

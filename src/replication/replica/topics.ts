@@ -64,6 +64,8 @@ export const TOPIC = {
   undo: 42,
   /** Asks a node whether it still runs the application, and which volumes it holds. */
   activeCopy: 40,
+  /** Asks a holder whether it is stopping too, and needs a majority for its last changes. */
+  jointStop: 221,
   /** Asks the catalog's leader which nodes are present. */
   rollCall: 220,
   /** Asks a node about the application's own SQLite files, or to load one. */
