@@ -47,7 +47,7 @@ test('JointStop waits at most 20 s for a holder that does not end', async () => 
   assert.equal(stopped.length, 1);
 });
 
-test('JointStop waits for a holder that goes on only for a second, and only with fsync', async () => {
+test('JointStop gives a holder that goes on a second with fsync, and none without', async () => {
   for (const isFsync of [true, false]) {
     const { standby, stopped, end, pass } = makeNodes({ mayHaveUnsynced: () => isFsync });
     end(standby);
