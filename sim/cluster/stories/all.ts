@@ -27,6 +27,7 @@ import { SUCCESSION_STORIES } from '../succession/stories.ts';
 import { SURVIVAL_STORIES } from '../survival/stories.ts';
 import { SURVIVOR_STORIES } from '../survivor/stories.ts';
 import { BROWSE_STORY } from '../volume/browse-story.ts';
+import { TWO_FAULTS_STORIES } from '../volume/two-faults.ts';
 import { APPLICATION_STORIES } from './applications.ts';
 import { CLIENT_STORIES } from './clients.ts';
 import { ERA_STORIES } from './eras.ts';
@@ -39,6 +40,7 @@ export const STORIES: readonly Story[] = [
   ...CLIENT_STORIES,
   ...APPLICATION_STORIES,
   ...VOLUME_STORIES,
+  ...TWO_FAULTS_STORIES,
   ...BLOB_STORIES,
   ...ATTACH_STORIES,
   ...FAILOVER_STORIES,
