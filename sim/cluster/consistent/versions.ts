@@ -102,10 +102,12 @@ export class Versions {
       isFirst: true,
     };
     const versions = [version];
-    for (const { seen, content, label, tick: doneTick } of states) {
+    for (const { seen, content, label, tick: appliedTick } of states) {
       if (content.visibleSum !== visibleSum) {
         const { index } = seen;
-        const begunTick = commits.appendedTick(record.id, index) ?? doneTick;
+        const begunTick = commits.appendedTick(record.id, index) ?? appliedTick;
+        // A load fills its group before it is decided, and may never take effect.
+        const doneTick = Math.max(appliedTick, namedTick);
         version = { ...shared, index, sums: new Set(), begunTick, doneTick, label, isFirst: false };
         versions.push(version);
       }
