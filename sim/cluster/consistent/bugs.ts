@@ -115,21 +115,19 @@ export const CONSISTENT_BUGS: Readonly<Record<string, Bug>> = {
     story: 'consistent/left-out/restored',
     edits: [['cluster/archive/restore-cluster.ts', "beginLeftOut(made, 'beginning')", '[]']],
   },
-  'consistent: the log of a replaced group is not compared': {
-    story: 'survivor/two-pasts/unaware',
-    edits: [['node/recovery/pasts.ts', 'other !== null && other !== own', 'false']],
-  },
   'consistent: a load on the node hides the other past': {
-    story: 'survivor/two-pasts/replaced',
-    edits: [['cluster/archive/newer.ts', 'survived.wasSetBack === true', 'false']],
+    story: 'survivor/one-database/forgotten-drop',
+    edits: [
+      ['cluster/archive/newer.ts', 'survived.newestId || !hasState(id, end)', 'survived.newestId'],
+    ],
   },
   'consistent: a load on the node counts as later than the other past': {
-    story: 'survivor/two-pasts/replaced',
-    edits: [['node/recovery/compare.ts', 'this.#hasReplacedEarlier(own, offer)', 'false']],
+    story: 'survivor/one-database/forgotten-load',
+    edits: [['node/recovery/pasts.ts', ' && hasState(offered, replacedEnd)', '']],
   },
   'consistent: a group that has left the archive counts as its past': {
     story: 'survivor/two-pasts/expired',
-    edits: [['node/recovery/pasts.ts', 'sinceMs + ABSORBED_MS < own.clockMs', 'false']],
+    edits: [['node/recovery/pasts.ts', "isProven ? 'one'", "isProven || offered > group ? 'one'"]],
   },
   'consistent: the longer log wins, whatever its digests': {
     story: 'survivor/two-pasts/node',

@@ -18,6 +18,18 @@ export const SURVIVOR_BUGS: Readonly<Record<string, Bug>> = {
     story: 'survivor/two-pasts/same-numbers',
     edits: [['node/recovery/strangers.ts', "laterCatalog !== 'two pasts'", 'true']],
   },
+  'survivor: a sleeping log of the same length is the same': {
+    story: 'survivor/one-database/same-length',
+    edits: [['cluster/archive/ahead.ts', 'own === null || own === end.digest', 'true']],
+  },
+  'survivor: a group that begins after the archive ends has a gap': {
+    story: 'survivor/one-database/same-number',
+    edits: [['cluster/archive/ahead.ts', 'end.index < record.begins', 'false']],
+  },
+  'survivor: what the archive has after a seal changes nothing': {
+    story: 'survivor/one-database/early-seal',
+    edits: [['cluster/archive/ahead.ts', "rest === 'ended' && blocks.length === 0", 'false']],
+  },
   'survivor: a late archive is foreign after an interruption': {
     story: 'src/replication/host/recover.test.ts',
     edits: [['replication/host/recover.ts', 'directory.rememberLostCluster();', '']],

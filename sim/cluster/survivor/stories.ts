@@ -13,6 +13,7 @@ import { ScriptSteps } from '../scripted/steps.ts';
 import type { States } from '../states.ts';
 import { type Story, variant } from '../story.ts';
 import { setUp } from '../work.ts';
+import { tellOneDatabase, type TwoPasts } from './one-database.ts';
 import { SHORT_RETENTION_MS, tellSameNumbers, tellTwoPasts } from './two-pasts.ts';
 
 const ARCHIVED: Partial<Plan> = {
@@ -28,6 +29,18 @@ const TWO_PASTS: Partial<Plan> = {
   skipsViews: true,
   losses: 0,
   recoveries: 0,
+};
+
+const WITNESSED: Partial<Plan> = { roles: [...voters(2), 'witness'] };
+
+const ONE_DATABASE: Readonly<Record<string, TwoPasts>> = {
+  loads: { archive: ['load'], node: ['load'], meeting: 'recovery' },
+  'forgotten-load': { archive: ['write'], node: ['load', 'forget'], meeting: 'recovery' },
+  'forgotten-drop': { archive: ['write'], node: ['drop', 'forget'], meeting: 'recovery' },
+  blind: { archive: ['write'], node: ['write', 'load'], meeting: 'blind recovery' },
+  'same-length': { archive: ['write'], node: ['write'], meeting: 'running' },
+  'same-number': { archive: ['load'], node: ['write', 'write', 'load'], meeting: 'running' },
+  'early-seal': { archive: ['write', 'write', 'write'], node: ['load'], meeting: 'running' },
 };
 
 /** The stories in which a survivor lacks a part of the archive's past. */
@@ -61,6 +74,14 @@ export const SURVIVOR_STORIES: readonly Story[] = [
     TWO_PASTS,
   ),
   storyOf('survivor/two-pasts/same-numbers', tellSameNumbers, TWO_PASTS),
+  ...Object.entries(ONE_DATABASE).map(([name, pasts]) =>
+    storyOf(
+      `survivor/one-database/${name}`,
+      (scene) => tellOneDatabase(scene, pasts),
+      TWO_PASTS,
+      WITNESSED,
+    ),
+  ),
 ];
 
 /** The archive begins while the survivor is away, and the command may be unable to read it. */

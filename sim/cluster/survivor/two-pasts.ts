@@ -20,7 +20,7 @@ import { firstFolder, localFolder } from '../volume/folders.ts';
 type Past = Readonly<Record<'shop' | 'orders', SubjectState>>;
 
 /** Within this time, all nodes and a working archive have a change. */
-const ARCHIVED_MS = 8000;
+export const ARCHIVED_MS = 8000;
 
 /** How long the archive keeps an ended group, if its own past replaces the common ones. */
 export const SHORT_RETENTION_MS = 20_000;
@@ -108,7 +108,7 @@ async function makeSome(scene: AttachScene, machine: Machine, past: number): Pro
 }
 
 /** Starts all nodes with their disks from before `work`, and without their archive. */
-async function setBackAfter<T>(scene: AttachScene, work: () => Promise<T>): Promise<T> {
+export async function setBackAfter<T>(scene: AttachScene, work: () => Promise<T>): Promise<T> {
   const { cluster, world } = scene;
   const images = cluster.members.map((machine) => [machine, imageOf(machine)] as const);
   const result = await work();

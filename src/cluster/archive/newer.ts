@@ -118,23 +118,10 @@ export function lineagesIn(
   return Map.groupBy(groups, ({ lineage }) => groupOf(lineage));
 }
 
-/**
- * Whether the archive may have gone on with a group that the survivor has ended. In one past, the
- * survivor may only have missed or forgotten its last entries.
- */
-export function hasGoneOnInArchive(
-  { survived, hasState, laterCatalog }: ComparedNode,
-  id: GroupId,
-  end: End,
-): boolean {
-  return (laterCatalog === 'two pasts' || survived.wasSetBack === true) && !hasState(id, end);
-}
-
-function lacksState(node: ComparedNode, id: GroupId, end: End): boolean {
-  const { survived, hasState } = node;
+function lacksState({ survived, hasState }: ComparedNode, id: GroupId, end: End): boolean {
   const own = survived.logs[id];
-  // In another past, the survivor may have given the same number to another group.
-  if (own === undefined) return id > survived.newestId || hasGoneOnInArchive(node, id, end);
+  // The survivor may have ended the group in another past, so only its history proves anything.
+  if (own === undefined) return id > survived.newestId || !hasState(id, end);
   if (own.name === null || end.index > own.index) return true;
   return end.digest !== own.digest && !hasState(id, end);
 }

@@ -26,8 +26,7 @@ import { NO_LONGER_AHEAD, noted, type Notes } from '../catalog/archive-notes.ts'
 import type { AheadNote } from '../catalog/records.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
 import { Peers } from '../control/peers.ts';
-import { compareCatalog, compareLogs, openEndsIn, urgencyOf } from './ahead.ts';
-import type { Manifest } from './manifest.ts';
+import { compareCatalog, compareLogs, doubtfulOf, isUrgent, openEndsIn } from './ahead.ts';
 import type { Reader } from './reader.ts';
 import { ArchiveAhead, type Sources } from './sources.ts';
 
@@ -104,7 +103,8 @@ export class SetBackWatch {
    *
    * @throws {ArchiveAhead}
    */
-  async compare({ manifest, damage }: Reader, notes: Notes, sources: Sources): Promise<void> {
+  async compare(reader: Reader, notes: Notes, sources: Sources): Promise<void> {
+    const { manifest, damage } = reader;
     const { agent, table } = this.#parts;
     const isOwn = manifest.cluster === this.#cluster;
     const known = this.#ahead;
@@ -112,7 +112,7 @@ export class SetBackWatch {
     if (known !== null && (!isOwn || damage !== null))
       throw new ArchiveAhead(known.what, known.group);
     if (isOwn) compareCatalog(manifest, { catalog: agent.catalog, notes });
-    const isWhole = !isOwn || (await this.#compareLogs(manifest, sources));
+    const isWhole = !isOwn || (await this.#compareLogs(reader, sources));
     this.#unnoted = null;
     if (notes.ahead !== undefined) {
       await table.change(NO_LONGER_AHEAD, STEP_MS);
@@ -146,19 +146,22 @@ export class SetBackWatch {
     return note?.place === this.#place && note.cluster === this.#cluster ? note : null;
   }
 
-  async #compareLogs(manifest: Manifest, sources: Sources): Promise<boolean> {
+  async #compareLogs(reader: Reader, sources: Sources): Promise<boolean> {
     const parts = this.#parts;
     const known = this.#ahead;
     if (this.#isCompared && known === null) return true;
-    const ends = openEndsIn(parts, manifest, this.#cluster);
+    const logs = { parts, sources, reader, cluster: this.#cluster };
+    const ends = openEndsIn(logs);
     // A log that has differed must be seen to fit. Its history may have expired meanwhile.
     const differed = ends.filter(({ group }) => group === known?.group);
-    if (known !== null && !(await compareLogs(parts, sources, differed)))
+    if (known !== null && !(await compareLogs(logs, differed)))
       throw new ArchiveAhead(known.what, known.group);
-    const { first = [], next = [] } = Object.groupBy(ends, (end) => urgencyOf(parts, end));
-    const isWhole = await compareLogs(parts, sources, first);
+    const { first = [], next = [] } = Object.groupBy(ends, (end) =>
+      isUrgent(parts, end) ? 'first' : 'next',
+    );
+    const isWhole = await compareLogs(logs, first);
     if (known === null) this.#release();
-    return (await compareLogs(parts, sources, next)) && isWhole;
+    return (await compareLogs(logs, await doubtfulOf(parts, next))) && isWhole;
   }
 
   async #note({ what, group }: ArchiveAhead): Promise<void> {

@@ -51,8 +51,6 @@ export interface Survived {
   readonly cluster: ClusterId;
   /** Whether `cluster` is the survivor's own, of which nobody has seen an archive yet. */
   readonly isPresumed?: boolean;
-  /** Whether its cluster had found the archive to be ahead. Release 0.7 has not written this. */
-  readonly wasSetBack?: boolean;
   readonly logs: Readonly<Record<GroupId, SurvivedLog>>;
   /** The newest group that the survivor has heard of. */
   readonly newestId: GroupId;

@@ -108,7 +108,6 @@ export function survivedOf(
   const own = databases.find(({ group }) => group === CLUSTER_GROUP);
   return {
     cluster,
-    ...(catalog.archiveAhead?.cluster === cluster && { wasSetBack: true }),
     logs,
     newestId: catalog.newestId,
     catalogMs: must(own, () => 'The node has no catalog').lastWriteMs,

@@ -53,7 +53,6 @@ async function planFor({ archived, follows, volume, recoveredAt = 10 }: Case): P
     },
     own,
     hasState: () => false,
-    history: { *entries() {} },
     preference: NO_PREFERENCE,
   });
   const lines = linesOf(planOf({ own, comparison }));

@@ -6,7 +6,6 @@ import type { Keyed } from '../../cluster/archive/holders.ts';
 import { groupOf, keyOf, lastWritten } from '../../cluster/archive/manifest.ts';
 import {
   type ComparedNode,
-  hasGoneOnInArchive,
   type HasState,
   laterCatalogOf,
   newerInArchive,
@@ -28,12 +27,11 @@ import {
 } from '../../cluster/databases/recovery-plan.ts';
 import type { SurvivingCatalog } from '../../cluster/databases/surviving-data.ts';
 import { LATEST } from '../../database/history/moment.ts';
-import type { HistoryStore } from '../../database/history/store.ts';
 import { VOLUME_NAME_LENGTH_MAX } from '../../volume/core/volume-name.ts';
 import { type ArchivedMoment, momentFromArchive } from '../../volume/past/from-archive.ts';
 import type { FileState } from '../../volume/past/moment.ts';
 import { settingsToTake } from './archived-catalog.ts';
-import { hasEndedOtherLog, hasGoneOn, hasOutlivedGroup, type Pasts, pastsOf } from './pasts.ts';
+import { hasGoneOn, type Pasts, pastsOf } from './pasts.ts';
 import { lineageInArchive, strangersIn, withStrangersApart } from './strangers.ts';
 
 /** What is compared. */
@@ -43,7 +41,6 @@ export interface Sides {
   readonly found: SurvivingCatalog;
   readonly own: readonly OwnSubject[];
   readonly hasState: HasState;
-  readonly history: Pick<HistoryStore, 'entries'>;
   readonly preference: Preference;
 }
 
@@ -59,11 +56,7 @@ const OTHER_PAST = '-other-past';
 
 /** @throws {QuorliteError} `disk` if the archive cannot be read; `disk-full` */
 export async function compareWithArchive(sides: Sides): Promise<Comparison> {
-  const { archive, survived, history } = sides;
-  // A cluster that has never reached its archive again does not know that it was set back.
-  const wasSetBack =
-    survived.wasSetBack ?? (await hasEndedOtherLog(archive.reader, survived, history));
-  return await new Comparer({ ...sides, survived: { ...survived, wasSetBack } }).run();
+  return await new Comparer(sides).run();
 }
 
 /** Returns the archive's last consistent state of a volume, or the damage that prevents it. */
@@ -152,9 +145,7 @@ class Comparer {
     const { lineage } = rival ?? subject;
     const own = stateIn(rival);
     let pasts: Pasts = lineage === subject.lineage ? 'one' : 'two';
-    if (own !== null && offer.isNewer && this.#hasBranched(subject, own, offer)) pasts = 'two';
-    if (own !== null && pasts === 'one')
-      pasts = await pastsOf(this.#sides.archive.reader, this.#node, own);
+    if (own !== null && pasts === 'one') pasts = await this.#pastsOf(own, offer);
     const lineages = { lineage, archivedLineage: subject.lineage };
     const choice = {
       ...subject,
@@ -176,23 +167,12 @@ class Comparer {
     return { ...choice, otherPast: this.#freeNameAfter(subject), source: side ?? 'undecided' };
   }
 
-  /** Finds the two pasts that a comparison of the node's own log does not show. */
-  #hasBranched({ lineage }: Subject, own: ConsistentState, offer: Offer): boolean {
-    const { survived } = this.#node;
-    return (
-      hasGoneOn(survived, own) ||
-      this.#hasReplacedEarlier(own, offer) ||
-      hasOutlivedGroup(this.#sides.archive.reader.manifest, survived, { lineage, own })
-    );
-  }
-
-  /** Whether the node has replaced the archive's group, and is not known to have had all of it. */
-  #hasReplacedEarlier({ states: [own] }: ConsistentState, { states: [root] }: Offer): boolean {
-    if (root === undefined || root.group >= own.group) return false;
-    const { databases } = this.#sides.archive.reader.manifest;
-    const archived = databases[keyOf(this.#node.survived.cluster, root.group)];
-    const end = archived?.spans.at(-1)?.end;
-    return end !== undefined && hasGoneOnInArchive(this.#node, root.group, end);
+  async #pastsOf(own: ConsistentState, { isNewer, states }: Offer): Promise<Pasts> {
+    // Without newer entries in the archive, the node is known to have had all of it.
+    if (!isNewer) return 'one';
+    if (hasGoneOn(this.#node.survived, own)) return 'two';
+    const offered = (states[0] ?? own.states[0]).group;
+    return await pastsOf(this.#sides.archive.reader, this.#node, { own, offered });
   }
 
   async #offerOf(subject: Subject, { kind, timeMs }: NewerInArchive): Promise<Offer | null> {

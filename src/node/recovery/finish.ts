@@ -127,7 +127,6 @@ async function comparisonWith(
     survived: archive.survived,
     found,
     hasState,
-    history: node.history,
   });
 }
 

@@ -54,7 +54,7 @@ export async function plannerFor(survivor: Survivor, request: PlanRequest): Prom
   const { found, unfinished } = survivor;
   using _room = useRoomOfRecovery(survivor.ports.disk);
   const kept = new KeptGroups(survivor);
-  const { makePages, hasState, history } = kept;
+  const { makePages, hasState } = kept;
   // An interrupted recovery may have replaced databases, but has kept copies of their states.
   const own = unfinished?.plan?.own ?? (await findOwnSubjects(kept).catch(explainRoom));
   const comparison = acceptsLoss ? executedComparison(survivor) : null;
@@ -84,7 +84,6 @@ export async function plannerFor(survivor: Survivor, request: PlanRequest): Prom
       found,
       own,
       hasState,
-      history,
       preference,
     };
     const compared = earlierComparison(survivor, reader) ?? (await compareWithArchive(sides));

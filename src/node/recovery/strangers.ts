@@ -5,7 +5,6 @@
  */
 
 import type { GroupId } from '../../base/pure/ids.ts';
-import { keyOf } from '../../cluster/archive/manifest.ts';
 import { type ArchivedGroup, type ComparedNode, lineagesIn } from '../../cluster/archive/newer.ts';
 import type { Reader } from '../../cluster/archive/reader.ts';
 import type { Catalog, DatabaseRecord } from '../../cluster/catalog/records.ts';
@@ -68,6 +67,6 @@ async function isSame(
   if (names.some((name) => ownNames.includes(name))) return true;
   const state = stateIn(subjects.get(record.lineage));
   if (state === null) return false;
-  const archived = reader.manifest.databases[keyOf(survived.cluster, state.states[0].group)];
-  return (archived?.spans.length ?? 0) > 0 && (await pastsOf(reader, node, state)) !== 'two';
+  const [{ group }] = state.states;
+  return (await pastsOf(reader, node, { own: state, offered: group })) !== 'two';
 }
