@@ -115,7 +115,11 @@ export const ERA_BUGS: Readonly<Record<string, Bug>> = {
   },
   'eras: clients may use a cluster before its plan': {
     story: 'eras/restore',
-    edits: [['node/assemble.ts', 'releases = archive?.mayRestore', 'releases = false']],
+    edits: [
+      ['node/assemble.ts', 'releases = archive?.mayRestore', 'releases = false'],
+      // A node with an archive also delays its first writes, for the comparison.
+      ['cluster/archive/set-back.ts', 'mayRestore && agent.catalog.planned.size > 0', 'mayRestore'],
+    ],
   },
   'eras: a planned name is free': {
     story: 'script/planned-name',

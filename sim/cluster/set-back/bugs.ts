@@ -23,7 +23,7 @@ export const SET_BACK_BUGS: Readonly<Record<string, Bug>> = {
   },
   'set-back: a witness without an archive lets writes pass': {
     story: 'set-back/witness',
-    edits: [[WATCH, 'if (isWitnessIn(this.#parts.node.host.config, leader)) return;', '']],
+    edits: [[WATCH, 'isCompared === undefined && ', 'false && ']],
   },
   'set-back: a witness without an archive goes on leading': {
     story: 'set-back/witness',
@@ -42,6 +42,20 @@ export const SET_BACK_BUGS: Readonly<Record<string, Bug>> = {
   'set-back: a replica without an archive takes commands': {
     story: 'set-back/unarchived-replica',
     edits: [[RELAY, "node.host.self.role === 'replica'", 'false']],
+  },
+  'set-back: a voter that starts counts as an older release': {
+    story: 'set-back/starting-voter',
+    edits: [[RELAY, ' && format < BARRIER_FORMAT', '']],
+  },
+  'set-back: a node with --restore-from guards no writes at first': {
+    story: 'set-back/restore-option',
+    edits: [
+      [
+        'cluster/archive/service.ts',
+        'spawn(setBack.run(parts.catalog, this.mayRestore));',
+        'spawn(this.#restore(parts, volumes).then(() => setBack.run(parts.catalog, false)));',
+      ],
+    ],
   },
   'set-back: only the writer refuses': {
     story: 'set-back/refusal',

@@ -5,6 +5,8 @@
 
 import { must } from '../../../src/base/pure/assert.ts';
 import { CleanupStack } from '../../../src/base/pure/cleanup-stack.ts';
+import { ClusterRestore } from '../../../src/cluster/archive/restore-cluster.ts';
+import { Machines } from '../../../src/replication/host/groups/machines.ts';
 import { NodeHost } from '../../../src/replication/host/node-host.ts';
 import { CLUSTER_GROUP } from '../../../src/replication/host/node-ports.ts';
 import type { Quorlite } from '../../../src/sdk/api/quorlite.ts';
@@ -27,6 +29,9 @@ import { setUp } from '../work.ts';
 
 type Script = (steps: ScriptSteps) => Promise<void>;
 
+/** How long a slow step of a node's start takes. */
+const SLOW_START_MS = 1500;
+
 /** Each kind of change that an archive keeps. `id` is new each time. */
 const CHANGES: Readonly<Record<string, (db: Quorlite, id: number) => Promise<unknown>>> = {
   row: (db, id) => append(db, id, false),
@@ -45,6 +50,8 @@ export const SET_BACK_STORIES: readonly Story[] = [
   storyOf('witness', [...voters(2), 'witness'], tellLeadingWitness),
   storyOf('unarchived-witness', [...voters(2), 'witness'], tellUnarchivedMember),
   storyOf('unarchived-replica', [...voters(3), 'replica'], tellUnarchivedMember),
+  storyOf('starting-voter', [...voters(3), 'replica'], tellStartingVoter),
+  storyOf('restore-option', voters(3), tellRestoreOption),
   storyOf('unreachable', voters(3), tellUnreachable),
   storyOf('sound', voters(3), tellSound),
   storyOf('version', voters(1), tellVersion),
@@ -152,6 +159,43 @@ async function tellUnarchivedMember(steps: ScriptSteps): Promise<void> {
   for (const machine of cluster.members) machine.isOffline = true;
   restartAll(steps);
   await steps.insist(member, 'add a user', ({ db }) => db.users.add('late', { perms: ['query'] }));
+}
+
+/** A voter that is connected, but has not ended its start, lets no command of a replica pass. */
+async function tellStartingVoter(steps: ScriptSteps): Promise<void> {
+  const { cluster, world, draw } = steps;
+  const member = must(cluster.members.at(-1), () => 'No member');
+  member.isOffline = true;
+  const archived = await setBack(steps, draw.pick(Object.keys(CHANGES)));
+  await steps.pause(8000);
+  const leader = steps.catalogLeader;
+  const voter = draw.pick(cluster.members.filter((one) => one !== member && one !== leader));
+  using _slow = intercept(Machines.prototype, 'open', (open) => {
+    return function (this: Machines, group, done): void {
+      const delayMs = group === CLUSTER_GROUP ? SLOW_START_MS : 0;
+      world.clock.after(delayMs, () => open.call(this, group, done));
+    };
+  });
+  voter.crash('kill');
+  voter.start();
+  await expectRefusals(steps, 6000, [member]);
+  giveArchive(member);
+  await expectProblem(steps, archived);
+}
+
+/** Some nodes still have `--restore-from`, and are slow to see that the cluster has data. */
+async function tellRestoreOption(steps: ScriptSteps): Promise<void> {
+  const { cluster, world, draw } = steps;
+  for (const machine of cluster.members.slice(1)) machine.restores = { at: null };
+  using _slow = intercept(ClusterRestore.prototype, 'run', (run) => {
+    return async function (this: ClusterRestore): Promise<void> {
+      await run.call(this);
+      await world.sleep(SLOW_START_MS);
+    };
+  });
+  const archived = await setBack(steps, draw.pick(Object.keys(CHANGES)));
+  await expectRefusals(steps, 6000);
+  await expectProblem(steps, archived);
 }
 
 function giveArchive(machine: Machine): void {

@@ -134,12 +134,12 @@ export class ArchiveService {
   /** Call it when the node is a member. @throws {QuorliteError} if the restore has failed */
   async start(parts: ClusterParts, volumes: VolumeRestoreSteps): Promise<void> {
     const setBack = this.access && new SetBackWatch(parts, this.access.store.place);
+    if (setBack !== null) parts.scope.spawn(setBack.run(parts.catalog, this.mayRestore));
     await this.#restore(parts, volumes).catch((error: unknown) => {
       if (!this.#stopping.signal.aborted) throw error;
     });
     if (this.#stopping.signal.aborted || this.#archiver === null || this.access === null) return;
     this.#archiver.setBack = setBack;
-    if (setBack !== null) parts.scope.spawn(setBack.run(parts.catalog));
     const takeovers = new TakeoverWatch(parts, this.access);
     this.#archiver.checkTakeover = () => takeovers.check();
     this.#takeover.report(parts);

@@ -24,6 +24,7 @@ import { hasQuorum } from '../../replication/raft/quorum.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import { NO_LONGER_AHEAD, noted, type Notes } from '../catalog/archive-notes.ts';
 import type { AheadNote } from '../catalog/records.ts';
+import { emptyIfOlder } from '../control/barrier-relay.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
 import { Peers } from '../control/peers.ts';
 import { compareCatalog, compareLogs, doubtfulOf, isUrgent, openEndsIn } from './ahead.ts';
@@ -75,14 +76,19 @@ export class SetBackWatch {
     return this.#wait === 'not begun' || this.#wait === 'begun';
   }
 
-  /** Guards the node's writes from now on. Resolves when the cluster counts as compared. */
-  async run(catalog: Pick<ReplicatedDatabase, 'leader'>): Promise<void> {
+  /**
+   * Guards the node's writes from now on, so call it before the node can lead a database. Resolves
+   * when the cluster counts as compared. `mayRestore` says whether the node has `--restore-from`.
+   */
+  async run(catalog: Pick<ReplicatedDatabase, 'leader'>, mayRestore: boolean): Promise<void> {
     const { agent, node, logger, scope } = this.#parts;
     this.#catalog = catalog;
     node.writeBarrier.admission = (timeoutMs) =>
       this.#stage === 'leader' ? null : agent.catchUp(timeoutMs);
     node.writeBarrier.delay = () => {
       this.#followStage();
+      // The comparison follows the restore of a new cluster, which must not wait for it.
+      if (mayRestore && agent.catalog.planned.size > 0) return null;
       return this.isAwaited ? this.#beginWait() : null;
     };
     node.writeBarrier.refusal = () => this.#refusal();
@@ -177,16 +183,13 @@ export class SetBackWatch {
 
   /** The leader answers when its own writes no longer wait. */
   async #ask(leader: NodeId): Promise<void> {
-    try {
-      const [isCompared] = await this.#peers.ask(leader, null, { timeoutMs: STEP_MS });
-      if (this.isAwaited) await this.#parts.agent.catchUp(STEP_MS);
-      this.#isCompared ||= isCompared === 1;
-    } catch (error) {
-      // A leader without an archive, or with release 0.7, compares nothing.
-      if (!hasCode(error, 'not-ready')) throw error;
-      // A witness needs no archive, and its successor compares.
-      if (isWitnessIn(this.#parts.node.host.config, leader)) return;
-    }
+    const parts = this.#parts;
+    const asked = this.#peers.ask(leader, null, { timeoutMs: STEP_MS });
+    const [isCompared] = await asked.catch(emptyIfOlder(parts, leader));
+    // A leader without an archive compares nothing. If it is a witness, its successor does.
+    if (isCompared === undefined && isWitnessIn(parts.node.host.config, leader)) return;
+    if (this.isAwaited) await parts.agent.catchUp(STEP_MS);
+    this.#isCompared ||= isCompared === 1;
     this.#release();
   }
 

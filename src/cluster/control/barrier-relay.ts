@@ -14,13 +14,31 @@ import { Peers } from './peers.ts';
 /** The question is the time limit in ms. The answer is the text of a refusal, or empty. */
 type BarrierPeers = Peers<number>;
 
+/** The `RELEASE_FORMAT` from which nodes have a barrier, and answer questions about it. */
+const BARRIER_FORMAT = 8;
+
 /** Lets other nodes pass this node's barrier, and this node pass theirs if it needs that. */
 export function relayBarrier(parts: Parts): void {
   const { node } = parts;
   const peers: BarrierPeers = new Peers(node, TOPIC.passBarrier, (ms) => answer(parts, ms));
   if (node.options.isArchived === true) return;
+  // A node with an archive answers this in its `SetBackWatch`.
+  void new Peers(node, TOPIC.archiveCompared, () => Promise.resolve(NO_BYTES));
   node.writeBarrier.admission = (timeoutMs) =>
     node.isWitness || node.host.self.role === 'replica' ? pass(parts, peers, timeoutMs) : null;
+}
+
+/**
+ * Returns a handler for a failed question about a node's barrier. It gives an empty answer for a
+ * release that has none. A later release fails in the same way while it starts.
+ */
+export function emptyIfOlder({ node }: Parts, peer: NodeId): (error: unknown) => Uint8Array {
+  return (error) => {
+    const member = node.members.find(({ id }) => id === peer);
+    const format = member === undefined ? null : node.host.formatOf(member.incarnation);
+    if (hasCode(error, 'not-ready') && format !== null && format < BARRIER_FORMAT) return NO_BYTES;
+    throw error;
+  };
 }
 
 async function answer({ node, agent }: Parts, timeoutMs: number): Promise<Uint8Array> {
@@ -32,16 +50,10 @@ async function answer({ node, agent }: Parts, timeoutMs: number): Promise<Uint8A
 }
 
 /** @throws {QuorliteError} the voter's refusal; `unavailable`; as `Agent.catchUp` */
-async function pass({ node, agent }: Parts, peers: BarrierPeers, timeoutMs: number): Promise<void> {
-  const ask = async (voter: NodeId): Promise<string> => {
-    try {
-      return decodeText(await peers.ask(voter, timeoutMs, { timeoutMs }));
-    } catch (error) {
-      // Release 0.7 has no barrier, and says that it lacks a handler.
-      if (hasCode(error, 'not-ready')) return '';
-      throw error;
-    }
-  };
+async function pass(parts: Parts, peers: BarrierPeers, timeoutMs: number): Promise<void> {
+  const { node, agent } = parts;
+  const ask = async (voter: NodeId): Promise<string> =>
+    decodeText(await peers.ask(voter, timeoutMs, { timeoutMs }).catch(emptyIfOlder(parts, voter)));
   // A voter can be reached once the catalog has a leader.
   await agent.catchUp(timeoutMs);
   const voters = peers.others.filter((id) => isVoter(node.host.config, id));
