@@ -16,6 +16,9 @@ const FOUND = {
 
 const hasState: HasState = (group, { digest }) => group === 1 && digest === 'earlier';
 
+/** A state that the survivor's history has. */
+const HAD = { digest: 'earlier' };
+
 const SURVIVED: Survived = {
   cluster: 'c',
   logs: { 1: { ...LOG, lineage: 1 } },
@@ -36,7 +39,7 @@ function archive(key: string, end: object, fields: Partial<Archived> = {}): Part
 }
 
 const VOLUME = {
-  ...archive('c-1', {}, { settings: { volume: 'v' } }).databases,
+  ...archive('c-1', HAD, { settings: { volume: 'v' } }).databases,
   ...archive('c-5', { clockMs: 130 }, { name: 'b', settings: { volume: 'v/b' } }).databases,
 };
 
@@ -63,7 +66,11 @@ const CASES: Readonly<Record<string, readonly [Partial<Manifest>, string, Surviv
     '',
   ],
   'a later database': [archive('c-5', {}, { name: 'b' }), 'b 100'],
-  'a database that the survivor has dropped': [archive('c-2', {}), ''],
+  'a state that the survivor had before its drop': [archive('c-1', HAD), '', {}],
+  'a state that the survivor is not known to have had before its drop': [
+    archive('c-2', {}),
+    'a 100',
+  ],
   'a later drop': [archive('c-1', {}, { endedMs: 120 }), 'a 120'],
   'a later name': [archive('c-1', {}, { name: 'b' }), 'b 100'],
   'an earlier name': [{ ...archive('c-1', {}, { name: 'b' }), timeMs: 40 }, ''],
@@ -71,7 +78,16 @@ const CASES: Readonly<Record<string, readonly [Partial<Manifest>, string, Surviv
   'earlier users': [{ ...archive('c-1', {}), users: [['ann', '{}']], timeMs: 40 }, ''],
   'users from before a database of the survivor': [{ users: [['ann', '{}']] }, ''],
   'a later load': [archive('c-5', {}, { lineage: 'c-1' }), 'a 100'],
-  'content that the survivor has replaced': [archive('c-1', {}), '', { 4: { ...LOG, lineage: 1 } }],
+  'content that the survivor has replaced': [
+    archive('c-1', HAD),
+    '',
+    { 4: { ...LOG, lineage: 1 } },
+  ],
+  'other content than the survivor has replaced': [
+    archive('c-1', {}),
+    'a 100',
+    { 4: { ...LOG, lineage: 1 } },
+  ],
   'a load that the survivor has only heard of': [
     archive('c-1', {}),
     'a 100',
@@ -90,16 +106,3 @@ for (const [name, [fields, expected, logs = SURVIVED.logs]] of Object.entries(CA
     const newer = newerInArchive(manifest, { survived, hasState, laterCatalog });
     assert.equal(newer.map((one) => `${one.name} ${one.timeMs}`).join(), expected);
   });
-
-test('newerInArchive() takes no group for a dropped one if the catalogs have two pasts', () => {
-  const manifest = { ...emptyManifest(), ...archive('c-2', {}, { name: 'b' }) };
-  const newer = newerInArchive(manifest, {
-    survived: SURVIVED,
-    hasState,
-    laterCatalog: 'two pasts',
-  });
-  assert.deepEqual(
-    newer.map(({ kind, name }) => [kind, name]),
-    [['writes', 'b']],
-  );
-});
