@@ -115,6 +115,24 @@ export const CONSISTENT_BUGS: Readonly<Record<string, Bug>> = {
     story: 'consistent/left-out/restored',
     edits: [['cluster/archive/restore-cluster.ts', "beginLeftOut(made, 'beginning')", '[]']],
   },
+  'consistent: a restored cluster mounts an incomplete volume': {
+    story: 'consistent/left-out/incomplete-fork',
+    edits: [['volume/past/align-volumes.ts', 'leftOut.add(volume);', '']],
+  },
+  'consistent: a restore reports its losses after its plan': {
+    story: 'consistent/left-out/incomplete-fork',
+    edits: [
+      [
+        'cluster/archive/restore-cluster.ts',
+        'for (const warning of warnings) report(warning);',
+        'await table.change(changes, STEP_MS); for (const warning of warnings) report(warning);',
+      ],
+    ],
+  },
+  'consistent: a recovery goes back to a left-out volume': {
+    story: 'consistent/left-out/replaced',
+    edits: [['node/recovery/own-subjects.ts', "leftOut?.get(id) !== 'beginning'", 'true']],
+  },
   'consistent: a load on the node hides the other past': {
     story: 'survivor/one-database/forgotten-drop',
     edits: [

@@ -1,14 +1,21 @@
 /** No command turns a volume that a recovery has left out into one that can be mounted. */
 
+import { QuorliteError } from '../../../src/base/pure/errors.ts';
 import { ABSORBED_MS } from '../../../src/base/pure/readings.ts';
-import { LEFT_OUT_REASON } from '../../../src/cluster/catalog/left-out.ts';
+import { Sources } from '../../../src/cluster/archive/sources.ts';
+import { beginLeftOut, LEFT_OUT_REASON } from '../../../src/cluster/catalog/left-out.ts';
+import { CatalogTable } from '../../../src/cluster/catalog/table.ts';
 import { timeText } from '../../../src/database/history/moment.ts';
 import type { Volumes } from '../../../src/volume/service/volumes.ts';
 import { unfitState } from '../../../src/volume/tables/left-out.ts';
 import { restoreAll } from '../archived.ts';
 import { valueOf } from '../attach/scene.ts';
+import { intercept } from '../intercept.ts';
 import { DATA, type Machine } from '../machine.ts';
 import { recover } from '../recover.ts';
+import { LEFT_OUT, textOf } from '../recovery/model.ts';
+import { starve } from '../recovery/starve.ts';
+import { readFiles } from '../recovery/subjects.ts';
 import { missFileCommits } from './gates.ts';
 import type { LagScene } from './lags.ts';
 
@@ -26,12 +33,14 @@ const ARCHIVED_MS = 90_000;
 
 const FORK = { volume: 'shop', copy: 'copy', settings: {} };
 
+const MOUNT: Refused = {
+  run: ({ attachments }) =>
+    attachments.attach('shop', { signal: new AbortController().signal, wait: true }),
+  reason: LEFT_OUT_REASON,
+};
+
 const COMMANDS: Readonly<Record<string, Refused>> = {
-  mount: {
-    run: ({ attachments }) =>
-      attachments.attach('shop', { signal: new AbortController().signal, wait: true }),
-    reason: LEFT_OUT_REASON,
-  },
+  mount: MOUNT,
   'fork the present': {
     run: ({ management }) => management.fork({ ...FORK, moment: { kind: 'now' } }),
     reason: LEFT_OUT_REASON,
@@ -75,7 +84,77 @@ export async function recoverLeftOutAgain(lags: LagScene): Promise<void> {
 /** The volume is left out in a cluster that is restored from the archive, too. */
 export async function restoreLeftOutVolume(lags: LagScene): Promise<void> {
   await archiveLeftOut(lags);
-  await expectRefusals(lags, await restoreAll(lags.scene.cluster), COMMANDS);
+  const machine = await restoreAll(lags.scene.cluster);
+  await expectRefusals(lags, machine, COMMANDS);
+  await expectRestoreLoss(lags, machine, 'shop');
+}
+
+/**
+ * The archive has the metadata of a fork, and lacks one of its SQLite files. The restored cluster
+ * leaves the fork out, and says so even if its leader has not learnt that its plan was committed.
+ */
+export async function restoreIncompleteFork(lags: LagScene): Promise<void> {
+  const { scene, worker } = lags;
+  const { cluster, world } = scene;
+  await scene.holderOf('shop')?.release();
+  await scene.pause(5000);
+  world.isWorking = false;
+  using _uploads = intercept(Sources.prototype, 'base', (base) => {
+    return function (this: Sources, group, at): ReturnType<Sources['base']> {
+      const name = scene.partsOf(worker).agent.catalog.databases.get(group)?.name;
+      return name?.includes('loaded') === true ? new Promise(() => {}) : base.call(this, group, at);
+    };
+  });
+  const fork = { ...FORK, moment: { kind: 'now' } } as const;
+  valueOf(await scene.ask(worker, 'fork', ({ management }) => management.fork(fork)));
+  await scene.pause(10_000);
+  using _answer = intercept(CatalogTable.prototype, 'change', (change) => {
+    return async function (this: CatalogTable, ...asked): ReturnType<CatalogTable['change']> {
+      const result = await change.apply(this, asked);
+      if (!asked[0].some(([sql]) => sql.includes("SELECT 'restore'"))) return result;
+      throw new QuorliteError('unknown-outcome', 'the leader has changed');
+    };
+  });
+  const machine = await restoreAll(cluster);
+  await scene.insist(machine, 'read the fork', async ({ node }) => {
+    const found = await readFiles((await node.application.share()).volumes, FORK.copy);
+    if (found !== LEFT_OUT) world.violate('restored', `the fork is mounted: ${textOf(found)}`);
+  });
+  await expectRestoreLoss(lags, machine, FORK.copy);
+}
+
+/** The survivor lacks the restore that has replaced a left-out volume, and must not go back. */
+export async function loseRestoreOfLeftOut(lags: LagScene): Promise<void> {
+  const { scene, subjects, worker, laggard } = lags;
+  const { world } = scene;
+  const moment = await subjects.mark();
+  await lags.work(1);
+  await scene.pause(SETTLED_MS);
+  await lags.leadFromWorker();
+  const { newestId } = scene.partsOf(worker).agent.catalog;
+  const marks = lags.groupsOf('metadata').flatMap((group) => beginLeftOut(group, 'beginning'));
+  using _copies = starve(laggard, (group) => group > newestId);
+  await subjects.restore(['shop'], moment);
+  // The mark stands for an earlier recovery, a drop and its undo.
+  await scene.insist(worker, 'mark', () => scene.partsOf(worker).table.change(marks, 5000));
+  await scene.pause(2000);
+  world.isWorking = false;
+  world.hasLostEntries = true;
+  await recover(scene.cluster, laggard);
+  await expectRefusals(lags, laggard, { mount: MOUNT });
+}
+
+async function expectRestoreLoss(
+  { scene }: LagScene,
+  machine: Machine,
+  volume: string,
+): Promise<void> {
+  await scene.insist(machine, 'list the losses', () => {
+    const { losses } = scene.partsOf(machine).losses;
+    const isTold = losses.some(({ message }) => message.includes(`volume ${volume} `));
+    if (!isTold) scene.world.violate('reports', `no problem names the volume ${volume}`);
+    return Promise.resolve();
+  });
 }
 
 /** The archive has no earlier state, and the undo gives the volume positions that seem to fit. */

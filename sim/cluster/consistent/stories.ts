@@ -29,7 +29,13 @@ import {
   retireGroups,
 } from './gates.ts';
 import { type Lag, LagScene, type MissedOperation } from './lags.ts';
-import { recoverLeftOutAgain, restoreLeftOutVolume, useLeftOutVolume } from './left-out.ts';
+import {
+  loseRestoreOfLeftOut,
+  recoverLeftOutAgain,
+  restoreIncompleteFork,
+  restoreLeftOutVolume,
+  useLeftOutVolume,
+} from './left-out.ts';
 
 const COPIED: Partial<Plan> = { recoveries: 4, losses: 0, skipsViews: true };
 
@@ -81,6 +87,8 @@ export const CONSISTENT_STORIES: readonly Story[] = [
   lagStory('left-out/commands', useLeftOutVolume, LEFT_OUT),
   lagStory('left-out/recovered', recoverLeftOutAgain, LEFT_OUT, ARCHIVED),
   lagStory('left-out/restored', restoreLeftOutVolume, LEFT_OUT, ARCHIVED),
+  lagStory('left-out/incomplete-fork', restoreIncompleteFork, LEFT_OUT, ARCHIVED),
+  lagStory('left-out/replaced', loseRestoreOfLeftOut, LEFT_OUT),
   lagStory('aimed/checkpoint', outrunMetadata, AIMED, NO_HISTORY),
   lagStory('aimed/snapshot', replaceFiles, AIMED, NO_HISTORY),
   lagStory('aimed/unstored', replaceUnstoredFiles, AIMED, NO_HISTORY),

@@ -184,7 +184,7 @@ export class ClusterRestore {
   }
 
   async #plan(notes: Notes): Promise<void> {
-    const { agent, clock, table, operations, logger, random } = this.#parts;
+    const { agent, clock, table, operations, logger, losses, random } = this.#parts;
     await operations.upgrade();
     const { reader, databases, warnings } = await this.#find(notes);
     // Release 0.3 kept no plan, so a name that exists may have been restored or taken by a client.
@@ -207,10 +207,6 @@ export class ClusterRestore {
       ...(names.some(isMetadataDatabase) ? skipLostTenures(clock.calendar()) : []),
       ...plan(names.filter((name) => !isTaken(name))),
     ];
-    await table.change(changes, STEP_MS).catch((error: unknown) => {
-      // Another leader or a client was first.
-      throw error instanceof QuorliteError && error.code === 'sql' ? moved() : error;
-    });
     const report = (message: string): void =>
       problemsOf(logger).raise({ kind: 'restore-loss', subject: message, message });
     for (const warning of warnings) report(warning);
@@ -218,6 +214,12 @@ export class ClusterRestore {
       (one) => isTaken(one) && agent.named.get(one)?.record.begins === 0,
     ))
       report(`The database ${name} is left out: a client has taken its name`);
+    // Nobody comes back here once the plan is committed.
+    await losses.send(STEP_MS);
+    await table.change(changes, STEP_MS).catch((error: unknown) => {
+      // Another leader or a client was first.
+      throw error instanceof QuorliteError && error.code === 'sql' ? moved() : error;
+    });
     if (names.length === 0) logger.warn?.('The archive is empty, so the cluster starts empty');
     if (this.#source.moment.clockMs < Infinity)
       logger.warn?.(

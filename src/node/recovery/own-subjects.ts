@@ -104,11 +104,13 @@ class SubjectFinder {
     metadata: DatabaseRecord,
     records: readonly DatabaseRecord[],
   ): Promise<OwnSubject['state']> {
-    if (this.#kept.survivor.found.leftOut?.has(metadata.id) === true)
-      return this.#lackOf(metadata, records);
+    const { leftOut } = this.#kept.survivor.found;
+    if (leftOut?.has(metadata.id) === true) return this.#lackOf(metadata, records);
     using stack = new CleanupStack();
     const groups: OpenedGroup[] = [];
-    for (const record of records) groups.push(stack.use(await this.#kept.open(record)));
+    // The positions in the copy of a left-out volume seem to fit, and prove nothing.
+    const provable = records.filter(({ id }) => leftOut?.get(id) !== 'beginning');
+    for (const record of provable) groups.push(stack.use(await this.#kept.open(record)));
     const search = new VolumeSearch(this.#kept, metadata, groups);
     const isUnfinished = metadata.settings.attached?.unfinished === true;
     const present = isUnfinished ? null : await search.present();

@@ -20,7 +20,7 @@ import {
   type PastRecord,
 } from '../past/from-history.ts';
 import { filesIn, type MetadataFile } from '../past/metadata-files.ts';
-import { type FileState, findFiles, notMovedIn } from '../past/moment.ts';
+import { type FileState, findFiles, NotMovedIn } from '../past/moment.ts';
 import { isWhole, databaseOf } from '../past/snapshot-bytes.ts';
 import type { VolumeParts } from '../tables/group.ts';
 import { MetadataTree } from './metadata-tree.ts';
@@ -110,7 +110,7 @@ class KeptMoment {
     using stack = new CleanupStack();
     const pages = stack.use(past.metadata.pages);
     const files = filesIn(pages, []);
-    if (files === null) throw notMovedIn();
+    if (files === null) throw new NotMovedIn();
     this.#parts = parts;
     this.#past = past;
     this.#files = files;

@@ -4,15 +4,17 @@ import { hasCode, messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { type Choice, chooseAll, type ClusterChoice } from '../../cluster/archive/choose.ts';
 import { groupsIn, type Keyed } from '../../cluster/archive/holders.ts';
 import type { ArchiveSource } from '../../cluster/archive/restore.ts';
+import { LEFT_OUT_REMEDY } from '../../cluster/catalog/left-out.ts';
 import { isMetadataDatabase } from '../../cluster/catalog/names.ts';
 import { volumeOf } from '../../cluster/catalog/volume-rules.ts';
 import { Timeline } from '../../cluster/history/timeline.ts';
 import type { Moment } from '../../database/history/moment.ts';
 import { interimName } from '../tables/databases.ts';
 import { choiceOf, isNotKept, momentFromArchive } from './from-archive.ts';
+import { NotMovedIn } from './moment.ts';
 
 /**
- * Like `chooseAll`, but each volume is of one moment.
+ * Like `chooseAll`, but each volume is of one moment, or is marked as left out.
  *
  * @throws {QuorliteError} `not-kept` if that is much earlier than `moment`, unless that is allowed
  */
@@ -26,6 +28,7 @@ export async function alignVolumes(
   const choices: { token: string; choice: Choice }[] = [];
   const warnings: string[] = [];
   const losses: string[] = [];
+  const leftOut = new Set<string | null>();
   const withoutMetadata = new Set<string | null>();
   for (const name of timeline.names.filter(isMetadataDatabase)) {
     const holder = timeline.holderAt(name, moment)?.holder;
@@ -34,9 +37,13 @@ export async function alignVolumes(
     const request = { volume, moment, only: [] };
     using found = await momentFromArchive(source, request).catch((error: unknown) => {
       // The cluster's other databases, and the parts of this volume, are better than nothing.
-      if (isNotKept(error))
-        warnings.push(`The files of the volume ${volume} are not of one moment: ${error.message}`);
-      else if (hasCode(error, 'corrupt')) {
+      if (error instanceof NotMovedIn)
+        warnings.push(`The volume ${volume} has no content, because ${error.message}`);
+      else if (isNotKept(error)) {
+        leftOut.add(volume);
+        const cause = `because its files are not of one moment: ${error.message}`;
+        warnings.push(`The volume ${volume} is left out, ${cause}. ${LEFT_OUT_REMEDY}`);
+      } else if (hasCode(error, 'corrupt')) {
         withoutMetadata.add(volume);
         losses.push(`Only the SQLite files of the volume ${volume} are left: ${messageOf(error)}`);
       } else throw error;
@@ -58,9 +65,13 @@ export async function alignVolumes(
     leavesOutGaps: allowsEarlier,
   });
   const databases = new Map(others.databases);
-  for (const [name, choice] of others.databases)
-    if (withoutMetadata.has(volumeOf(choice.archived)) && !isMetadataDatabase(name))
+  for (const [name, choice] of others.databases) {
+    const volume = volumeOf(choice.archived);
+    if (withoutMetadata.has(volume) && !isMetadataDatabase(name))
       databases.set(name, outsideVolume(choice));
+    if (leftOut.has(volume) && isMetadataDatabase(name))
+      databases.set(name, { ...choice, archived: { ...choice.archived, isLeftOut: true } });
+  }
   // The first tenure gives each database the name of its path.
   for (const { token, choice } of choices) {
     const { name } = choice.archived;

@@ -109,7 +109,7 @@ export async function findMoment<G extends PastGroup>(
   const dispose = (): void => metadata.pages[Symbol.dispose]();
   try {
     const files = filesIn(metadata.pages, goal.only);
-    if (files === null) throw notMovedIn();
+    if (files === null) throw new NotMovedIn();
     return {
       ...(await findFiles(metadata, past, { ...goal, files })),
       metadata,
@@ -175,7 +175,7 @@ async function scanFiles<G extends PastGroup>(
   for (const file of files) {
     const { token, position } = file;
     let { isWanted } = file;
-    if (position === null) throw notMovedIn();
+    if (position === null) throw new NotMovedIn();
     const group = (groups.get(`${metadata.group.settings.volume}/${token}`) ?? [])
       .toSorted((a, b) => a.begins - b.begins)
       .findLast((one) => one.begins <= position || isLoaded(one));
@@ -238,7 +238,9 @@ function wasLoaded(
   return placeTime(namedMs, moment) === 'before';
 }
 
-/** Returns the error for a moment before a volume's first. */
-export function notMovedIn(): QuorliteError {
-  return new QuorliteError('not-kept', 'its folder had not been moved in yet');
+/** The error for a moment before a volume's first. */
+export class NotMovedIn extends QuorliteError {
+  constructor() {
+    super('not-kept', 'its folder had not been moved in yet');
+  }
 }
