@@ -1,6 +1,6 @@
 /**
  * Two pasts change one database, and nothing else, so no other difference gives them away. Whatever
- * the operator does next, the last rows of both must stay, or the cluster must say that they differ.
+ * the operator does next, the last rows of both must stay, or the cluster must report them.
  */
 
 import type { Quorlite } from '../../../src/sdk/api/quorlite.ts';

@@ -22,7 +22,7 @@ const GOLDEN =
   '2PDteWIpJqFo6k6+3RAgBVOTun0TUUzyey6ohgDduXMyHtiI3Iw7F3JJfTv6fbN5KXQnDQA7Uhgfx5rmwpg0ZB4B' +
   'VnkyWGgxFBOL6gir+rO5bVpLGQ==';
 
-test("Reader reads the golden bytes of a left-out volume, a mark and the application's version", async () => {
+test('Reader reads the golden bytes of a left-out volume, a mark and a version', async () => {
   const objects = new Map<string, Uint8Array>();
   const { store } = (await beginLog(memoryStore(objects))).output;
   objects.set(NAME, Buffer.from(GOLDEN, 'base64'));
