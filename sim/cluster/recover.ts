@@ -69,8 +69,10 @@ export async function tryRecover(
 function laterPastsIn({ own, comparison }: RecoveryPlan): Preference['byName'] {
   const undecided = comparison?.choices.filter(({ source }) => source === 'undecided') ?? [];
   return undecided.map(({ name, lineage, clockMs }) => {
-    const state = stateIn(own.find((one) => one.lineage === lineage));
-    return [name, state !== null && state.clockMs >= clockMs ? 'node' : 'archive'];
+    const subject = own.find((one) => one.lineage === lineage);
+    // The node's drop has no time, and comes after all that the archive has.
+    const ownMs = subject === undefined ? Infinity : (stateIn(subject)?.clockMs ?? -1);
+    return [name, ownMs >= clockMs ? 'node' : 'archive'];
   });
 }
 

@@ -10,7 +10,7 @@ import { DATA, type Machine } from '../machine.ts';
 import { drawRoom, interruptStart, recover } from '../recover.ts';
 import { type RecoveryModel, type SubjectState, textOf } from './model.ts';
 import { starveWhile } from './starve.ts';
-import { readSubject, SUBJECTS, Subjects, VOLUMES } from './subjects.ts';
+import { isOf, readSubject, SUBJECTS, Subjects, VOLUMES } from './subjects.ts';
 
 /** Within this time, a node that gets all packets has synced a change. */
 const SYNCED_MS = 300;
@@ -119,7 +119,7 @@ export class Era {
   /** Returns the groups that a subject has in a machine's catalog, oldest first. */
   groupsOf(subject: string, machine: Machine = this.#worker): GroupId[] {
     return [...this.scene.partsOf(machine).agent.catalog.databases.values()]
-      .filter((one) => one.name !== null && (volumeOf(one) ?? one.name).startsWith(subject))
+      .filter((one) => one.name !== null && isOf(subject, volumeOf(one) ?? one.name))
       .map(({ id }) => id);
   }
 

@@ -195,6 +195,11 @@ export class Subjects {
   }
 }
 
+/** Whether a name is the subject's. The past that a recovery has not chosen is no subject. */
+export function isOf(subject: string, name: string): boolean {
+  return name.startsWith(subject) && !name.includes('-other-past');
+}
+
 /** Reads a subject as its clients do. Returns a text if a volume exists and cannot be read. */
 export async function readSubject(
   scene: AttachScene,
@@ -230,7 +235,7 @@ async function readRows(db: Quorlite, subject: string): Promise<number[] | strin
 }
 
 async function namesOf(db: Quorlite, subject: string): Promise<string[]> {
-  return (await db.databases.list()).flatMap(({ name }) => (name.startsWith(subject) ? name : []));
+  return (await db.databases.list()).flatMap(({ name }) => (isOf(subject, name) ? name : []));
 }
 
 async function nameOf(db: Quorlite, subject: string): Promise<string> {

@@ -18,6 +18,10 @@ export const SURVIVOR_BUGS: Readonly<Record<string, Bug>> = {
     story: 'survivor/two-pasts/same-numbers',
     edits: [['node/recovery/strangers.ts', "laterCatalog !== 'two pasts'", 'true']],
   },
+  'survivor: the archive takes a drop back without a question': {
+    story: 'survivor/one-database/forgotten-drop',
+    edits: [['node/recovery/compare.ts', "this.#node.laterCatalog === 'node'", 'false']],
+  },
   'survivor: a sleeping log of the same length is the same': {
     story: 'survivor/one-database/same-length',
     edits: [['cluster/archive/ahead.ts', 'own === null || own === end.digest', 'true']],

@@ -48,6 +48,7 @@ export async function tellOneDatabase(scene: AttachScene, pasts: TwoPasts): Prom
   await recover(cluster, survivor);
   await scene.insist(survivor, 'read both pasts', async ({ db }) => {
     const found = await Promise.all([NAME, `${NAME}-other-past`].map((name) => rowsIn(db, name)));
+    if (own === null && found[0] !== null) world.violate('restored', 'the drop is taken back');
     for (const rows of [archived, own])
       if (rows !== null && !found.includes(rows))
         world.violate('restored', `the rows ${rows} are gone, and ${JSON.stringify(found)} left`);

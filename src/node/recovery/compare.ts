@@ -144,7 +144,9 @@ class Comparer {
     const { change, clockMs, states, warning } = offer;
     const { lineage } = rival ?? subject;
     const own = stateIn(rival);
-    let pasts: Pasts = lineage === subject.lineage ? 'one' : 'two';
+    // A node with the later catalog has had the subject, so its state is the drop.
+    const hasDropped = rival === undefined && this.#node.laterCatalog === 'node';
+    let pasts: Pasts = lineage === subject.lineage && !hasDropped ? 'one' : 'two';
     if (own !== null && pasts === 'one') pasts = await this.#pastsOf(own, offer);
     const lineages = { lineage, archivedLineage: subject.lineage };
     const choice = {
@@ -156,7 +158,7 @@ class Comparer {
       warning,
       hasUncommitted: pasts === 'uncommitted',
     };
-    if (own === null || pasts !== 'two') {
+    if ((own === null && !hasDropped) || pasts !== 'two') {
       const isLater =
         own === null || offer.follows(pasts === 'one' ? own : withoutUncommitted(own));
       return isLater ? { ...choice, otherPast: null, source: 'archive' } : null;

@@ -78,13 +78,12 @@ export async function keepOtherDatabase(
 ): Promise<void> {
   const { otherPast: name, source, change, lineage } = choice;
   const [own] = stateIn(parts.own.get(lineage))?.states ?? [];
-  if (parts.agent.named.has(name) || own === undefined || (source === 'node' && change === 'drop'))
-    return;
+  if (parts.agent.named.has(name) || (source === 'node' && change === 'drop')) return;
   const found =
     source === 'archive'
-      ? await ownPagesOf(parts, own)
+      ? own && (await ownPagesOf(parts, own))
       : await archivedPages(parts, archive, choice);
-  if (found === null) return;
+  if (found === undefined || found === null) return;
   using _pages = found.pages;
   await reportOtherPast(parts, choice);
   // No sink may get its rows a second time.
@@ -102,7 +101,7 @@ export async function takeDatabases(parts: RecoveryParts, archive: ComparedArchi
     const own = parts.own.get(choice?.lineage ?? lineage);
     const name = catalog === 'archive' ? archivedName : (own?.name ?? archivedName);
     if (isMadeAnew(parts, parts.agent.named.get(name)?.record)) continue;
-    if (own === undefined && choice === undefined) continue;
+    if (own === undefined && choice?.source !== 'archive') continue;
     await giveName(parts, name, records.get(own?.lineage ?? lineage));
     if (choice?.source === 'archive') await takeArchived(parts, archive, { choice, own, name });
   }

@@ -80,7 +80,7 @@ function ownLineOf(subject: OwnSubject, keepsUnproven: boolean): PlanLine {
 function chosenLineOf(choice: ArchiveChoice, own: PlanLine | null): PlanLine {
   const { kind, name, change, source, otherPast, states, warning } = choice;
   const time = timeOf(choice.clockMs);
-  const ofNode = `the node's data until ${own?.time ?? 'its first write'}`;
+  const ofNode = `the node's ${own === null ? 'drop' : `data until ${own.time ?? 'its first write'}`}`;
   const ofArchive = `the archive's ${change === 'drop' ? 'drop at' : 'data until'} ${time}`;
   const kept = `, kept as ${otherPast}`;
   if (source === 'undecided')
@@ -92,10 +92,12 @@ function chosenLineOf(choice: ArchiveChoice, own: PlanLine | null): PlanLine {
       states: [],
       givenUp: [`${ofNode}, or ${ofArchive}`],
     };
-  if (source === 'node' && own !== null)
-    return { ...own, givenUp: [...own.givenUp, ofArchive + (change === 'drop' ? '' : kept)] };
+  if (source === 'node') {
+    const line = own ?? { kind, name, outcome: 'dropped', time: null, states: [], givenUp: [] };
+    return { ...line, givenUp: [...line.givenUp, ofArchive + (change === 'drop' ? '' : kept)] };
+  }
   const givenUp = [
-    ...(otherPast === null ? [] : [ofNode + kept]),
+    ...(otherPast === null ? [] : [ofNode + (own === null ? '' : kept)]),
     ...(choice.hasUncommitted ? ['writes of this node that it has never seen committed'] : []),
     ...(warning === null ? [] : ['later changes, which the archive has only in part']),
   ];
