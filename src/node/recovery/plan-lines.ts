@@ -80,7 +80,8 @@ function ownLineOf(subject: OwnSubject, keepsUnproven: boolean): PlanLine {
 function chosenLineOf(choice: ArchiveChoice, own: PlanLine | null): PlanLine {
   const { kind, name, change, source, otherPast, states, warning } = choice;
   const time = timeOf(choice.clockMs);
-  const ofNode = `the node's ${own === null ? 'drop' : `data until ${own.time ?? 'its first write'}`}`;
+  const until = own?.time ?? 'its first write';
+  const ofNode = own === null ? "the node's drop" : `the node's data until ${until}`;
   const ofArchive = `the archive's ${change === 'drop' ? 'drop at' : 'data until'} ${time}`;
   const kept = `, kept as ${otherPast}`;
   if (source === 'undecided')
