@@ -127,6 +127,14 @@ export const RECOVERY_BUGS: Readonly<Record<string, Bug>> = {
     story: 'recovery/cases/lost-copies',
     edits: [['node/recovery/finish.ts', 'else await takeBackLostCopy(parts, subject);', '']],
   },
+  'recovery: the upkeep of blobs gives a volume a later time': {
+    story: 'recovery/late-stamp/upkeep',
+    edits: [['volume/tables/positions.ts', 'this.#commits > 0', 'false']],
+  },
+  'recovery: a fence gives a volume a later time': {
+    story: 'recovery/late-stamp/failover',
+    edits: [['node/recovery/volume-search.ts', 'line.stampOf(state.lastCommit) ?? ', '']],
+  },
   'recovery: a lost restore can be undone': {
     story: 'recovery/cases/abandoned-restore',
     edits: [['volume/past/restore-plan.ts', 'lost !== undefined', 'false']],

@@ -2,6 +2,7 @@ import { drawPaced, voters } from '../draw-plan.ts';
 import type { Plan } from '../plan.ts';
 import { type Story, variant } from '../story.ts';
 import { tellLaggingSurvivor } from './databases.ts';
+import { tellLateStamp } from './late-stamp.ts';
 import { tellTornVolume } from './volume.ts';
 
 /** A drop that has expired in the archive would leave its database on the survivor. */
@@ -24,4 +25,13 @@ export const RECOVERY_STORIES: readonly Story[] = [
   variant({ plan: drawPaced, script: tellLaggingSurvivor }, 'recovery/databases', THREE),
   variant(TORN, 'recovery/volume', THREE, VOLUME, { hasArchive: false }),
   variant(TORN, 'recovery/archived-volume', THREE, VOLUME),
+  ...(['upkeep', 'failover'] as const).map((later) =>
+    variant(
+      { plan: drawPaced, script: (cluster, states) => tellLateStamp(cluster, states, later) },
+      `recovery/late-stamp/${later}`,
+      THREE,
+      VOLUME,
+      { hasArchive: false },
+    ),
+  ),
 ];

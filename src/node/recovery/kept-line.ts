@@ -105,6 +105,18 @@ export class KeptLine {
     return digest === null ? null : { index, digest };
   }
 
+  /** Returns the stamp of an entry, if the line has that entry. */
+  stampOf(index: Index): number | null {
+    const { store, group } = this.#source;
+    for (const stored of store.entries(group, index - 1)) {
+      const block = stored.from.index < index && index <= stored.to.index ? stored.read() : null;
+      const data = block && entriesOf(block).find((one) => one.index === index)?.data;
+      const entry = data === null || data === undefined ? null : decodeEntry(data);
+      if (entry !== null && entry !== 'newer') return entry.clockMs;
+    }
+    return null;
+  }
+
   /** Finds the labelled commits in a range that follow the state `metadataIndex`. */
   async scan({ from, to }: IndexRange, metadataIndex: Index): Promise<Scanned> {
     const labels = new LabelScan(from, { metadataIndex, moment: LATEST });

@@ -256,11 +256,13 @@ export class VolumeSearch {
     const isMissing = (ref: BlobRef): boolean =>
       ref.length > (this.#owed.get(ref.id) ?? 0) && !this.#blobs.has(ref);
     const state = { group: record.id, index, lastCommit: point.replies.lastIndex };
+    // The fence of a later tenure has a stamp too, and may follow commits that the node lacks.
+    const clockMs = line.stampOf(state.lastCommit) ?? point.clockMs;
     return {
       positions: files && storedPositions(files),
       noted: notedPositions(this.#kept.pinned.notes.get(record.lineage), state),
       missingBlobs: new Set(blobs.filter(isMissing).map(({ id }) => id)),
-      clockMs: point.clockMs,
+      clockMs,
       sum: pages.sum(1, pages.pageCount, 0),
     };
   }

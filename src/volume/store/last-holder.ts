@@ -4,6 +4,7 @@
  */
 
 import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
+import type { Change } from '../../cluster/catalog/ask.ts';
 import { recordsOf } from '../tables/databases.ts';
 import type { VolumeGroup, VolumeParts } from '../tables/group.ts';
 
@@ -18,6 +19,12 @@ export interface VolumeOrigin {
   readonly groups: readonly GroupId[];
 }
 
+/** What a `HolderRecord` needs of a volume's store. */
+interface HolderStore {
+  readonly metadata: VolumeGroup;
+  changeBeforeMount(changes: readonly Change[]): Promise<void>;
+}
+
 const TABLE =
   'CREATE TABLE IF NOT EXISTS last_holder (node TEXT NOT NULL, folder INTEGER NOT NULL) STRICT';
 
@@ -25,12 +32,12 @@ const TABLE =
 export class HolderRecord {
   readonly #parts: VolumeParts;
   readonly #volume: string;
-  readonly #metadata: VolumeGroup;
+  readonly #store: HolderStore;
 
-  constructor(parts: VolumeParts, volume: string, metadata: VolumeGroup) {
+  constructor(parts: VolumeParts, volume: string, store: HolderStore) {
     this.#parts = parts;
     this.#volume = volume;
-    this.#metadata = metadata;
+    this.#store = store;
   }
 
   get origin(): VolumeOrigin {
@@ -42,12 +49,12 @@ export class HolderRecord {
       );
     return {
       cluster: node.host.cluster,
-      groups: [this.#metadata.id, ...loaded.map(({ id }) => id)],
+      groups: [this.#store.metadata.id, ...loaded.map(({ id }) => id)],
     };
   }
 
   async last(): Promise<LastHolder> {
-    const metadata = this.#metadata;
+    const { metadata } = this.#store;
     const tables = await metadata.select("SELECT 1 FROM sqlite_schema WHERE name = 'last_holder'");
     const [last] = tables.length === 0 ? [] : await metadata.select('SELECT * FROM last_holder');
     if (last === undefined) return 'none';
@@ -57,10 +64,11 @@ export class HolderRecord {
 
   /** Makes this node the last holder. */
   async record(): Promise<void> {
-    await this.#metadata.change([
+    const { metadata } = this.#store;
+    await this.#store.changeBeforeMount([
       [TABLE],
       ['DELETE FROM last_holder'],
-      ['INSERT INTO last_holder VALUES (?, ?)', this.#parts.node.id, BigInt(this.#metadata.id)],
+      ['INSERT INTO last_holder VALUES (?, ?)', this.#parts.node.id, BigInt(metadata.id)],
     ]);
   }
 }
