@@ -34,6 +34,10 @@ export const SURVIVOR_BUGS: Readonly<Record<string, Bug>> = {
     story: 'survivor/one-database/early-seal',
     edits: [['cluster/archive/ahead.ts', "rest === 'ended' && blocks.length === 0", 'false']],
   },
+  'survivor: a gap hides a set-back': {
+    story: 'survivor/one-database/forgotten-writes',
+    edits: [['cluster/archive/backlogs.ts', 'onGapAfter(database, after);', '']],
+  },
   'survivor: a late archive is foreign after an interruption': {
     story: 'src/replication/host/recover.test.ts',
     edits: [['replication/host/recover.ts', 'directory.rememberLostCluster();', '']],

@@ -13,8 +13,8 @@ import { ARCHIVED_MS, setBackAfter } from './two-pasts.ts';
 /** What a past does to the database. With `forget`, the nodes lose its history. */
 type Step = 'write' | 'load' | 'drop' | 'forget';
 
-/** How the cluster meets its archive again. */
-type Meeting = 'recovery' | 'blind recovery' | 'running';
+/** How the cluster meets its archive again. With `too late`, no history is left to compare. */
+type Meeting = 'recovery' | 'blind recovery' | 'running' | 'too late';
 
 /** One course of the story. */
 export interface TwoPasts {
@@ -44,6 +44,7 @@ export async function tellOneDatabase(scene: AttachScene, pasts: TwoPasts): Prom
     await scene.pause(ARCHIVED_MS);
   }
   cluster.bucket.isDown = false;
+  if (pasts.meeting === 'too late') return await expectUncompared(scene, survivor);
   if (pasts.meeting !== 'recovery') await expectReport(scene, survivor);
   await recover(cluster, survivor);
   await scene.insist(survivor, 'read both pasts', async ({ db }) => {
@@ -102,6 +103,18 @@ async function expectReport({ cluster, world }: AttachScene, machine: Machine): 
   const silence = (): string | null => (isTold() ? null : `${machine.id} is not told`);
   world.violate('archive', await world.eventually(COMPARED_MS, silence));
   if ((await contentOf()) !== before) world.violate('archive', 'the other past was uploaded');
+}
+
+/** The cluster must keep a loss that names the database. */
+async function expectUncompared(scene: AttachScene, machine: Machine): Promise<void> {
+  const isStored = (): boolean =>
+    scene
+      .partsOf(machine)
+      .agent.catalog.losses.some(
+        (one) => one.kind === 'archive-uncompared' && one.subject === NAME,
+      );
+  const silence = (): string | null => (isStored() ? null : 'the cluster has stored no loss');
+  scene.world.violate('archive', await scene.world.eventually(COMPARED_MS, silence));
 }
 
 async function rowsIn(db: Quorlite, name: string): Promise<string | null> {

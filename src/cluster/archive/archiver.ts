@@ -310,6 +310,7 @@ export class Archiver {
       queues,
       onFailure: (error) => this.#fail(error),
       onGap: () => this.#counts.gaps++,
+      onGapAfter: (database, end) => this.setBack?.onGapAfter(database, end),
       onLoss: (reason) => this.#onLoss(parts, reason),
     };
   }

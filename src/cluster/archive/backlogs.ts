@@ -40,6 +40,8 @@ export interface Shared {
   /** The scheduler's queues. Tasks of an earlier writer may still run in them. */
   readonly queues: Readonly<Record<'ask' | 'copy', TaskQueue>>;
   readonly onGap: () => void;
+  /** Called for a gap that follows the archive's last entry of a database. */
+  readonly onGapAfter: (database: string, end: End) => void;
   readonly onLoss: (reason: string) => void;
   readonly onFailure: (error: unknown) => void;
 }
@@ -251,10 +253,11 @@ export class Backlogs {
   }
 
   #noteGap(followed: Followed, database: string, after: End): void {
-    const { parts, onGap } = this.#shared;
+    const { parts, onGap, onGapAfter } = this.#shared;
     followed.entries = { kind: 'gap' };
     if (this.#isErased(followed)) return;
     onGap();
+    onGapAfter(database, after);
     const text = 'The archive has a gap: no node has the next entries. It gets a new copy';
     parts.logger.warn?.(text, { database, after: momentText(after) });
   }

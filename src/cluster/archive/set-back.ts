@@ -17,6 +17,7 @@ import type { ClusterId, NodeId } from '../../base/pure/ids.ts';
 import { problemsOf } from '../../base/pure/problems/list.ts';
 import type { ProblemReport } from '../../base/pure/problems/problem.ts';
 import { isOperational } from '../../base/system/failures.ts';
+import { momentText } from '../../database/history/moment.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
 import { barred } from '../../database/requests/write-barrier.ts';
 import { isWitnessIn } from '../../replication/raft/config.ts';
@@ -28,6 +29,7 @@ import { emptyIfOlder } from '../control/barrier-relay.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
 import { Peers } from '../control/peers.ts';
 import { compareCatalog, compareLogs, doubtfulOf, isUrgent, openEndsIn } from './ahead.ts';
+import type { End } from './manifest.ts';
 import type { Reader } from './reader.ts';
 import { ArchiveAhead, type Sources } from './sources.ts';
 
@@ -131,6 +133,19 @@ export class SetBackWatch {
   /** Call it when the archive has all that the cluster has. */
   onArchiveWhole(): void {
     this.#isCompared = true;
+  }
+
+  /** Call it if no node has the entries after the archive's `end`. That may hide a set-back. */
+  onGapAfter(database: string, end: End): void {
+    if (this.#isCompared) return;
+    const message =
+      `The cluster cannot compare ${database} with its archive after a start. If the disks were ` +
+      `rolled back, the cluster may lack writes that the archive has until ${momentText(end)}`;
+    problemsOf(this.#parts.logger).raise({
+      kind: 'archive-uncompared',
+      subject: database,
+      message,
+    });
   }
 
   /** Call it for each failure of the writer. Returns whether it shows a set-back. */

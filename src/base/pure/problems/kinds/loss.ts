@@ -64,6 +64,15 @@ export const LOSS_PROBLEMS = {
     ends: { by: 'dismissal' },
     page: 'runbook/QuorliteArchiveGap.md',
   },
+  'archive-uncompared': {
+    level: 'warning',
+    check: 'archive',
+    title: 'A gap in the archive may hide writes that a rollback of the disks has taken back',
+    remedy:
+      'After a rollback, save the writes: quorlite restore FILE --from URL --db NAME --at TIME',
+    ends: { by: 'dismissal' },
+    page: 'archive.md',
+  },
   'sidecar-loss': {
     level: 'warning',
     check: 'sidecar',
