@@ -151,7 +151,8 @@ export class Keeper {
     const tenant = this.#tenant;
     const { world } = tenant;
     const [name, beganMs] = [this.#name, world.now];
-    const isGone = group !== null && this.#fileOf(group) === undefined;
+    // The mark of a cut stays after the history has gone.
+    const isGone = group !== null && this.#filesOf(group).every((path) => path.endsWith('.cut'));
     const answer = await this.#send('list', ({ db }) => db.databases.dropped());
     if (answer.kind !== 'done') return;
     const listed = answer.value.find((one) => one.name === name);
@@ -187,7 +188,7 @@ export class Keeper {
     }
     if (isErased && group !== null && tenant.setting.isCalmSince(beganMs)) {
       world.count('erased files judged');
-      const file = this.#fileOf(group);
+      const [file] = this.#filesOf(group);
       if (file !== undefined) world.violate('expiry', `${file} is left after an erasure`);
     }
     const name = `kept${++this.#serial}`;
@@ -201,10 +202,10 @@ export class Keeper {
     return all.find(({ name }) => name === this.#name)?.id ?? null;
   }
 
-  #fileOf(group: number): string | undefined {
+  #filesOf(group: number): string[] {
     const own = new RegExp(`^${DATA}/(history/${group}[-.]|databases/${group}/)`);
     const { members } = this.#tenant.setting.cluster;
-    return members.flatMap(({ disk }) => disk.files()).find((path) => own.test(path));
+    return members.flatMap(({ disk }) => disk.files()).filter((path) => own.test(path));
   }
 
   #send<T>(what: string, run: (running: Running) => Promise<T>): Promise<Answer<T>> {
