@@ -6,6 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { until } from '../../cluster/nodes.ts';
 import { isolatedTest } from '../../fault/isolated.ts';
 import { Network, NETWORK_NEEDS } from '../../fault/network.ts';
+import { awaitLeaders, isNoLeader, type ListedProblems } from '../leaders.ts';
 import { installed } from '../volumes/application.ts';
 import { type ImageApplication, loadImage, SHOP } from './images.ts';
 import { type ContainerEngine, EngineMachine } from './machine.ts';
@@ -49,11 +50,12 @@ export function engineTest(
       await using cluster = new EngineCluster(test, results);
       await cluster.start();
       await scenario(cluster);
+      await awaitLeaders(() => cluster.status());
       const logs = cluster.machines.map((machine) => machine.logOf('quorlite'));
       const errors = logs.join('').match(/.*(?:"level":"error"|This is a bug|^\s+at ).*/gm) ?? [];
       // The scenarios cut nodes off and leave volumes without a holder, which nodes must report.
       const isExpected = (line: string): boolean =>
-        /"problem":"(no-leader|holder-lost)"/.test(line);
+        isNoLeader(line) || line.includes('"problem":"holder-lost"');
       assert.deepEqual(
         errors.filter((line) => !isExpected(line)),
         [],
@@ -166,6 +168,12 @@ export class EngineCluster implements AsyncDisposable {
   async ready(): Promise<void> {
     for (const machine of this.machines)
       await machine.until('systemctl show -P StatusText quorlite | grep -q ^Ready');
+  }
+
+  /** Asks the second machine for the cluster's status. A scenario may end without the first. */
+  async status(): Promise<ListedProblems> {
+    const [, second] = this.hosts;
+    return JSON.parse(await second.sh('quorlite status --json || true')) as ListedProblems;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -7,6 +7,7 @@ import type { NodeLine } from '../../../src/cli/processes.ts';
 import { isolatedTest } from '../../fault/isolated.ts';
 import { NETWORK_NEEDS } from '../../fault/network.ts';
 import { DISK_NEEDS, PowerlessDisk } from '../../fault/powerless-disk.ts';
+import { awaitLeaders, isNoLeader, type ListedProblems } from '../leaders.ts';
 import { type Application, HttpApi, installed } from './application.ts';
 import { ApplicationClients } from './clients.ts';
 import { VolumeHosts } from './hosts.ts';
@@ -54,6 +55,7 @@ export function hostsTest(
       using _saving = setInterval(saveLog, 5000);
       try {
         await test.scenario(hosts);
+        await awaitLeadersOf(hosts);
         assert.deepEqual(hosts.cluster.lines.filter(isError), []);
       } finally {
         saveLog();
@@ -89,6 +91,7 @@ async function runFaults(application: Application, hosts: VolumeHosts): Promise<
     // A later action could hide a loss, for example of a setting.
     assert.deepEqual({ count, lost: await clients.lost(hosts.url(at), from) }, { count, lost: [] });
     await hosts.repair();
+    await awaitLeadersOf(hosts);
   }
   await checkAll('failovers');
 
@@ -131,11 +134,18 @@ export async function inspectFiles(
   if (inspect !== undefined) hosts.shell(at, inspect);
 }
 
+/** Waits until no running node reports that it lacks a leader. */
+async function awaitLeadersOf({ cluster }: VolumeHosts): Promise<void> {
+  const api = new HttpApi();
+  for (const { url } of cluster.nodes.filter(({ running }) => running))
+    await awaitLeaders(() => api.json<ListedProblems>('GET', `${url}/problems`));
+}
+
 /** Whether a node has printed anything but information or a warning. */
 function isError({ stream, text }: NodeLine): boolean {
   if (text.includes('This is a bug')) return true;
-  // The trials cut nodes off, and such a node must report that.
-  if (text.includes('"problem":"no-leader"')) return false;
+  // The trials cut nodes off, and such a node must report that. `awaitLeadersOf` checks its end.
+  if (isNoLeader(text)) return false;
   return (
     stream === 'stderr' &&
     !/^quorlite \S+ serves |^Load(?:ing|ed) |"level":"(?:info|warn)"/.test(text)

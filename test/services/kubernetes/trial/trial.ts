@@ -4,7 +4,8 @@ import { join } from 'node:path';
 
 import { NAMESPACE } from '../../../../src/cli/init/kubernetes/daemon-set.ts';
 import { checkOneWriter, checkRecords, type ProbeWrite } from '../../containers/writers.ts';
-import { driverReady, leaderOf } from '../harness/driver.ts';
+import { awaitLeaders, isNoLeader, type ListedProblems } from '../../leaders.ts';
+import { DAEMON_SET, driverReady, leaderOf } from '../harness/driver.ts';
 import type { Kubernetes } from '../harness/kubernetes.ts';
 import { livingBystanders, podsTouchedByDriver, startBystanders } from './bystanders.ts';
 import { probeWritesTo, startProbes } from './probes.ts';
@@ -18,10 +19,13 @@ const SAMPLE = { beforeMs: 1000, actions: 20 };
 const EXPECTED_ERRORS = [
   /the API server at \S+ is unavailable/,
   /has no majority/,
-  /"problem":"(no-leader|holder-lost)"/,
+  /"problem":"holder-lost"/,
   /on this machine: Cannot catch up/,
   /on this machine: this node has not caught up/,
 ];
+
+/** These steps neither stop a node nor cut one off, so no node may report `no-leader` in them. */
+const STEPS_WITH_LEADERS = new Set(['drain', 'api', 'restore']);
 
 type Durability = 'strict' | 'fsync';
 
@@ -42,7 +46,8 @@ export class KubernetesTrial {
   readonly #undone: WorkloadPeriod[] = [];
   /** With `fsync`, the times after the last sync of a mount that has ended without notice. */
   readonly #unsynced: WorkloadPeriod[] = [];
-  readonly #beganAt = new Date().toISOString();
+  /** The lines of the logs up to this time have been judged. */
+  #judgedAt = new Date().toISOString();
   /** Collected after each step, because kubelet deletes the log of a replaced pod. */
   readonly #errors = new Set<string>();
   #bystanders: readonly string[] = [];
@@ -59,6 +64,7 @@ export class KubernetesTrial {
     for (const workload of this.#workloads) await workload.inVolume('touch writers');
     await startProbes(this.#kube);
     await this.#check(0);
+    this.#collectErrors({ mayLackLeader: false });
   }
 
   async step(name: string, victim: PodWorkload): Promise<void> {
@@ -104,6 +110,7 @@ export class KubernetesTrial {
     await startProbes(kube);
     if (isSudden && this.#durability === 'fsync') await this.#noteUnsynced(beganMs);
     await this.#check(beganMs);
+    this.#collectErrors({ mayLackLeader: !STEPS_WITH_LEADERS.has(name) });
     for (const [at, workload] of workloads.entries()) {
       const move = `${places[at]} to ${await workload.machine()}`;
       const restarts = (await workload.starts()) - starts[at];
@@ -115,6 +122,7 @@ export class KubernetesTrial {
   async #check(sinceMs: number): Promise<void> {
     const kube = this.#kube;
     await driverReady(kube);
+    await awaitLeaders(() => this.#status());
     for (const workload of this.#workloads) {
       const { load } = workload;
       await load.progress();
@@ -128,7 +136,19 @@ export class KubernetesTrial {
       !this.#workloads.some(({ name }) => pod.startsWith(`${name}-`));
     assert.deepEqual(podsTouchedByDriver(kube).filter(isOther), []);
     assert.deepEqual(await livingBystanders(kube), this.#bystanders);
-    for (const line of this.#driverErrors()) this.#errors.add(line);
+  }
+
+  async #status(): Promise<ListedProblems> {
+    const command = ['sh', '-c', 'quorlite status --json || true'];
+    const text = await this.#kube.kubectl('exec', ...DAEMON_SET, '--', ...command);
+    return JSON.parse(text) as ListedProblems;
+  }
+
+  #collectErrors({ mayLackLeader }: { readonly mayLackLeader: boolean }): void {
+    const since = this.#judgedAt;
+    this.#judgedAt = new Date().toISOString();
+    for (const line of this.#driverErrors(since))
+      if (!mayLackLeader || !isNoLeader(line)) this.#errors.add(line);
   }
 
   /** A probe's sync keeps all earlier changes. Only those after a mount's last one may be lost. */
@@ -154,11 +174,11 @@ export class KubernetesTrial {
   }
 
   /** containerd begins each line with its time. */
-  #driverErrors(): string[] {
+  #driverErrors(since: string): string[] {
     return fs
       .globSync(join(this.#kube.folder, `logs/*/pods/${NAMESPACE}_*/*/*.log`))
       .flatMap((file) => fs.readFileSync(file, 'utf8').split('\n'))
-      .filter((line) => line > this.#beganAt && /"level":"error"|This is a bug/.test(line))
+      .filter((line) => line > since && /"level":"error"|This is a bug/.test(line))
       .filter((line) => !EXPECTED_ERRORS.some((expected) => expected.test(line)));
   }
 
