@@ -2,8 +2,8 @@
 //
 //   npm test                          the quick tests
 //   npm run test:long                 the files that begin with "// Tier: long"
-//   npm test -- --ci .                both; a skip fails, unless the kernel lacks a feature
-//   npm test -- --budget .            of the long files, only those that fit into CI's budget
+//   npm test -- --ci .                both; a skip fails, and so does a file whose cost has grown
+//   npm test -- --list=first          the files of `.ci/run`; `second` is the rest of `--all`
 //   npm test -- --shard=2/4 .         the second of four shares with equal CPU time
 //   npm test -- --record test/grpc    stores the CPU time of each long file that passes
 //   npm test -- src/sdk               only the tests in the given folder or file
@@ -20,14 +20,16 @@ import { fileURLToPath } from 'node:url';
 import { bundle } from './bundle.ts';
 import { writeMovedPages } from './moved-pages.ts';
 import { ROOT } from './root.ts';
+import { describeCosts, describeGrowth, inStoredSeconds } from './testing/costs.ts';
 import { NO_COUNTS, addCounts, closingLines } from './testing/counts.ts';
 import { readCpuSeconds, recordCpuSeconds } from './testing/cpu-seconds.ts';
+import { filesOfList } from './testing/lists.ts';
 import { type Job, jobsOf, testsAt } from './testing/plan.ts';
 import type { Report } from './testing/reporter.ts';
 import { measureCapacity, runJobs } from './testing/schedule.ts';
-import { type Selection, selectByBudget, selectShard } from './testing/selection.ts';
+import { filesOfShard, parseShard } from './testing/shards.ts';
 import { type Skip, describeSkip, isExcused } from './testing/skips.ts';
-import { listTests } from './testing/tiers.ts';
+import { listTests, type TestFile } from './testing/tiers.ts';
 import { describeTime } from './testing/times.ts';
 import { V8_FLAGS } from './testing/v8-flags.ts';
 
@@ -59,24 +61,26 @@ const JITTER = {
   NODE_OPTIONS: `--import=${import.meta.resolve('./testing/jitter.ts')}`,
 };
 
-const OWN_FLAG = /^--(?:jitter|ci|long|budget|record|shard(?:=.*)?)$/;
+const OWN_FLAG = /^--(?:jitter|ci|long|record|(?:shard|list)(?:=.*)?)$/;
 
 const given = process.argv.slice(2).filter((arg) => !OWN_FLAG.test(arg));
 const nodeFlags = given.filter((arg) => arg.startsWith('-'));
 const paths = given.filter((arg) => !arg.startsWith('-'));
 const times = readCpuSeconds();
-const selection = selectTests();
+const selected = selectTests();
 const capacity = measureCapacity();
 const startedMs = performance.now();
 let counts = NO_COUNTS;
 const skips: Skip[] = [];
 const failures: string[] = [];
 const measured = new Map<string, number>();
-const queues = Map.groupBy(jobsOf(selection.files, capacity.cores, times), isBackground);
+const queues = Map.groupBy(jobsOf(selected, capacity.cores, times), isBackground);
 await Promise.all(queues.values().map((jobs) => runJobs(jobs, runJob, capacity)));
 
-if (process.argv.includes('--record')) recordCpuSeconds(measured);
-for (const note of selection.notes) console.log(note);
+const costs = inStoredSeconds(measured, times);
+if (process.argv.includes('--record')) recordCpuSeconds(costs);
+else if (process.argv.includes('--ci')) failures.push(...describeGrowth(costs, times));
+if (process.argv.includes('--ci')) console.log(describeCosts(measured));
 for (const skip of skips) {
   if (process.argv.includes('--ci') && !isExcused(skip)) failures.push(describeSkip(skip));
   else console.log(`↷ ${describeSkip(skip)}`);
@@ -92,16 +96,24 @@ if (process.argv.length === 2) {
 process.exitCode = failures.length === 0 ? 0 : 1;
 
 /** Returns the files that the arguments ask for. */
-function selectTests(): Selection {
+function selectTests(): readonly TestFile[] {
+  const list = valueOf('--list');
+  const named = list === null ? namedTests() : filesOfList(list, namedTests());
+  const shard = valueOf('--shard');
+  return shard === null ? named : filesOfShard(named, parseShard(shard), times);
+}
+
+/** Returns the files at the given paths. Without paths, a list chooses from all files. */
+function namedTests(): TestFile[] {
+  if (paths.length > 0) return testsAt(paths, listTests);
+  if (valueOf('--list') !== null) return listTests('');
   const wanted = process.argv.includes('--long') ? 'long' : 'quick';
-  const files =
-    paths.length > 0
-      ? testsAt(paths, listTests)
-      : listTests('').filter(({ tier }) => tier === wanted);
-  const shard = process.argv.find((arg) => arg.startsWith('--shard'))?.slice('--shard='.length);
-  if (shard !== undefined) return selectShard(files, shard, times);
-  if (process.argv.includes('--budget')) return selectByBudget(files, times);
-  return { files, notes: [] };
+  return listTests('').filter(({ tier }) => tier === wanted);
+}
+
+/** Returns the text after `flag=`, or null if the flag is not given. */
+function valueOf(flag: string): string | null {
+  return process.argv.find((arg) => arg.startsWith(flag))?.slice(flag.length + 1) ?? null;
 }
 
 /** Whether a job runs at low priority, and so uses the time in which other tests wait. */
@@ -128,7 +140,8 @@ async function runJob(job: Job): Promise<void> {
   const ok = code === 0 && report.counts.failed + report.counts.cancelled === 0;
   if (!ok) failures.push(`${name} failed.`);
   const ranWhole = ok && report.skips.length === 0 && nodeFlags.length === 0;
-  if (ranWhole && report.cpuMs !== null) measured.set(name, Math.ceil(report.cpuMs / 1000));
+  if (ranWhole && report.cpuMs !== null)
+    measured.set(isShared ? `${job.files[0]} and others` : name, report.cpuMs / 1000);
   const time = describeTime(performance.now() - jobStartedMs, report.cpuMs);
   console.log(`${ok ? '✔' : '✖'} ${name} (${time})`);
   if (!isShared) return;

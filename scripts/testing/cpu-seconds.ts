@@ -23,7 +23,7 @@ export function recordCpuSeconds(measured: CpuSeconds): void {
   const all = new Map([...readCpuSeconds(), ...measured]);
   const entries = listTests('')
     .filter(({ path, tier }) => tier === 'long' && all.has(path))
-    .map(({ path }) => [path, all.get(path)]);
+    .map(({ path }) => [path, Math.ceil(secondsOf([path], all))]);
   writeFileSync(FILE, `${JSON.stringify(Object.fromEntries(entries), null, 2)}\n`);
 }
 

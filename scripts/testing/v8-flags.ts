@@ -15,11 +15,15 @@ const LATER_OPTIMIZING = [
 ];
 
 /** A large young generation is seldom collected. The old one may only double, to save memory. */
-const HEAP_SIZES = ['--min-semi-space-size=32', '--heap-growing-percent=100'];
+const HEAP_SIZES = ['--min-semi-space-size=64', '--heap-growing-percent=100'];
+
+/** Each core has a process of tests already, so more threads only add work. */
+const ONE_COLLECTOR = ['--single-threaded-gc'];
 
 /** For unit tests and simulations. Integration tests keep the settings that users have. */
 export const V8_FLAGS: readonly string[] = [
   ...FEWER_COLLECTIONS,
   ...LATER_OPTIMIZING,
   ...HEAP_SIZES,
+  ...ONE_COLLECTOR,
 ];
