@@ -5,7 +5,7 @@ export type Edit = readonly [file: string, right: string, wrong: string];
 export interface Bug {
   /** The name of the story that finds it, or the path of a unit test that does. */
   readonly story: string;
-  /** The seed that finds it, if 1 does not. A bug that needs a later seed needs a script instead. */
+  /** The seed that finds it, if 1 does not. Instead of a later seed, write a script. */
   readonly seed?: 2 | 3;
   readonly edits: readonly Edit[];
 }

@@ -41,7 +41,7 @@ import { LARGE_COMMIT_BUGS } from './volume/large-bugs.ts';
 import { VOLUME_PAST_BUGS } from './volume/past-bugs.ts';
 import { WHOLE_COPY_BUGS } from './volume/whole-bugs.ts';
 
-/** The bugs, by name. Each table has a test file beside it, which searches for its bugs. */
+/** The bugs, by name. */
 export const BUGS: Readonly<Record<string, Bug>> = {
   ...DATABASE_BUGS,
   ...FACT_BUGS,

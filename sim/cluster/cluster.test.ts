@@ -1,27 +1,14 @@
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
 import { test } from 'node:test';
 
-import { BUGS } from './bugs.ts';
 import { intercept, undoIntercepts } from './intercept.ts';
-import { ALL_BUGS, editedSources } from './search/bug-sources.ts';
-import { simulate } from './search/simulate.ts';
-import { selectStories, STORIES, storyNamed } from './stories/all.ts';
+import { ALL_BUGS, editedSources } from './proof/bug-sources.ts';
+import { simulate } from './proof/simulate.ts';
+import { selectStories } from './stories/all.ts';
 
 test('every deliberate bug still fits the source', () => {
   for (const [name, { edits }] of Object.entries(ALL_BUGS))
     assert.ok(editedSources(edits).size > 0, name);
-});
-
-test('every deliberate bug names a story, and no two stories have one name', () => {
-  for (const { story } of Object.values(BUGS))
-    assert.ok(
-      story.endsWith('.test.ts')
-        ? existsSync(new URL(`../../${story}`, import.meta.url))
-        : storyNamed(story),
-      story,
-    );
-  for (const story of STORIES) assert.equal(storyNamed(story.name), story);
 });
 
 test('selectStories() takes names and families, and refuses others', () => {

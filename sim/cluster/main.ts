@@ -3,15 +3,17 @@
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 
+import { parseShard } from '../../scripts/testing/shards.ts';
 import type { Plan } from './plan.ts';
-import type { SoakOptions } from './soak.ts';
+import { ALL_BUGS } from './proof/bug-sources.ts';
+import { proveBugs, trialOf } from './proof/bug-trials.ts';
+import { runTwice, soak, type SoakOptions } from './soak.ts';
+import { selectStories, STORIES } from './stories/all.ts';
 import { planOf, type Story } from './story.ts';
-
-/** A bug that every tenth seed finds escapes this many once in 37,000 searches. */
-const BUG_SEEDS = 100;
 
 const USAGE = `npm run sim:cluster -- [options]
   --story A,B     run only these stories; "volume/" is a whole family
+  --shard K/N     run only the Kth of N shares of the stories
   --list          print the names and weights of the stories
   --seconds N     draw stories by their weight for this long (default: 60)
   --draws N       draw this many stories instead
@@ -27,16 +29,16 @@ const USAGE = `npm run sim:cluster -- [options]
   --verbose       print the trace of --seed or --replay
 
 npm run sim:cluster -- --bugs [TEXT] [options]
-  Searches for each deliberate bug whose name has the text, in the story that it names.
-  --from N        the first seed (default: 1)
-  --seeds N       give a bug up after this many seeds (default: ${BUG_SEEDS})
-  --name NAME     take the bug with exactly this name instead; can be repeated
+  Runs each deliberate bug whose name has the text, with the story and the seed that it names.
+  Then runs those stories without a bug.
+  --seed N        try this seed instead
   --list          print the bugs and their stories`;
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
     story: { type: 'string' },
+    shard: { type: 'string', default: '1/1' },
     list: { type: 'boolean', default: false },
     seconds: { type: 'string' },
     draws: { type: 'string' },
@@ -51,37 +53,36 @@ const { values, positionals } = parseArgs({
     replay: { type: 'string' },
     verbose: { type: 'boolean', default: false },
     bugs: { type: 'boolean', default: false },
-    name: { type: 'string', multiple: true },
     help: { type: 'boolean', default: false },
   },
 });
 
 try {
   if (values.help) console.log(USAGE);
-  else if (!(await (values.bugs ? findBugs() : runStories()))) process.exitCode = 1;
+  else if (!(await (values.bugs ? runBugs() : runStories()))) process.exitCode = 1;
 } catch (error) {
   if (!(error instanceof RangeError)) throw error;
   console.error(error.message);
   process.exitCode = 2;
 }
 
-async function findBugs(): Promise<boolean> {
-  const { searchBugs, selectBugs } = await import('./search/search.ts');
+async function runBugs(): Promise<boolean> {
   const text = positionals.join(' ');
-  const bugs = selectBugs((name) => values.name?.includes(name) ?? name.includes(text));
-  if (bugs.size === 0) throw new RangeError('No deliberate bug matches. See --bugs --list.');
-  if (!values.list)
-    return searchBugs(bugs, { from: numberOf('from') ?? 1, seeds: numberOf('seeds') ?? BUG_SEEDS });
-  for (const [name, { story }] of bugs) console.log(`${name.padEnd(64)} ${story}`);
+  const names = Object.keys(ALL_BUGS).filter((name) => name.includes(text));
+  if (names.length === 0) throw new RangeError('No deliberate bug matches. See --bugs --list.');
+  const seed = numberOf('seed');
+  const trials = names.map((name) => ({ ...trialOf(name), ...(seed !== null && { seed }) }));
+  if (!values.list) return proveBugs(trials);
+  for (const trial of trials)
+    console.log(`${String(trial.bug).padEnd(64)} ${trial.story}, seed ${trial.seed}`);
   return true;
 }
 
 async function runStories(): Promise<boolean> {
   if (positionals.length > 0) throw new RangeError('Name a story with --story. See --help.');
-  // These load `src`, which the search for bugs must edit first.
-  const { selectStories, STORIES } = await import('./stories/all.ts');
-  const { runTwice, soak } = await import('./soak.ts');
-  const stories = values.story === undefined ? STORIES : selectStories(values.story);
+  const named = values.story === undefined ? STORIES : selectStories(values.story);
+  const { index, count } = parseShard(values.shard);
+  const stories = named.filter((_, at) => at % count === index);
   if (values.list) {
     for (const { name, weight } of stories) console.log(`${name.padEnd(32)} ${weight}`);
     return true;

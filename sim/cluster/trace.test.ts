@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 
-import { simulate } from './search/simulate.ts';
+import { simulate } from './proof/simulate.ts';
 
 test('a seed breaks no promise, and has the same trace twice', async () => {
   const output = await simulate(['--story', 'clients/names', '--seed', '3']);
@@ -16,5 +16,5 @@ test('a seed breaks no promise, and has the same trace twice', async () => {
 
 test('a run that has ended leaves the memory, so that one process can run many', async () => {
   const program = fileURLToPath(new URL('kept-runs.suite.ts', import.meta.url));
-  assert.equal(await simulate([], '', program), 'freed\n');
+  assert.equal(await simulate([], { main: program }), 'freed\n');
 });

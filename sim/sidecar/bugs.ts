@@ -1,4 +1,4 @@
-/** Deliberate bugs in the sidecar. `sidecar/all` is a mode of `sim:sidecar --only`. */
+/** Deliberate bugs in the sidecar. */
 
 import type { Bug } from '../cluster/bug.ts';
 
@@ -50,7 +50,7 @@ export const SIDECAR_BUGS: Readonly<Record<string, Bug>> = {
     edits: [[SUCCESSION, 'table?.hasCounter === true', 'false']],
   },
   'sidecar: a row keeps the key of a parent that has lost it': {
-    story: 'sidecar/all',
+    story: 'test/sidecar/neighbors.test.ts',
     edits: [['programs/sidecar/rows/merge.ts', 'if (isLost)', 'if (false)']],
   },
   'sidecar: a backlog takes one turn': {
