@@ -1,31 +1,5 @@
 // Tier: long
 
-// Runs the programs in VERSION/programs, which were written for that release and are never changed.
-//
-// Each file directly in the folder is a Node program that exits with 0. It runs in an empty
-// project, imports the package by its name, and finds `quorlite` on the path. The ports from $PORT
-// to $PORT + 15 are reserved for it. Modules that are not programs are in subfolders.
+import { testPrograms } from './programs.ts';
 
-import assert from 'node:assert/strict';
-import { cpSync, readdirSync } from 'node:fs';
-import { test } from 'node:test';
-
-import { findFreePorts } from '../../src/base/net/free-ports.ts';
-import { Project, TESTED_RELEASES } from './project.ts';
-import { keptPath } from './releases.ts';
-
-const PORTS = 16;
-
-for (const release of TESTED_RELEASES) {
-  const folder = keptPath(release, 'programs');
-  const programs = readdirSync(folder, { withFileTypes: true }).filter((entry) => entry.isFile());
-  assert.notEqual(programs.length, 0);
-  for (const { name } of programs) {
-    test(`the program ${name} of release ${release.version} works`, async () => {
-      await using project = new Project();
-      cpSync(folder, project.directory, { recursive: true });
-      project.env['PORT'] = String((await findFreePorts(PORTS))[0]);
-      await project.run([], '', name);
-    });
-  }
-}
+testPrograms('later');

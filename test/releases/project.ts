@@ -9,6 +9,7 @@ import { checkout } from '../../scripts/release/checkout.ts';
 import { ROOT } from '../../scripts/root.ts';
 import { type Ended, Program } from '../cluster/program.ts';
 import { RELEASES, type Release, releaseOf } from './releases.ts';
+import { SharedProcess } from './shared-process.ts';
 
 const VERSION = process.env['TEST_RELEASE'];
 
@@ -36,6 +37,7 @@ export class Project implements AsyncDisposable {
   readonly env: NodeJS.ProcessEnv;
   readonly #main: string;
   readonly #started: Program[] = [];
+  readonly #shared: SharedProcess[] = [];
 
   /** `root` is a checkout with a built package. */
   constructor(root: string = TESTED_ROOT) {
@@ -83,6 +85,21 @@ export class Project implements AsyncDisposable {
     return ended;
   }
 
+  /**
+   * Like `run`, but in a process that is shared with other calls. It suits commands that tests
+   * repeat many times, and that take no input, start no process and leave nothing running.
+   */
+  async call(args: readonly string[]): Promise<Ended> {
+    let shared = this.#shared.find((one) => one.hasEnvironment(this.env));
+    if (shared === undefined) {
+      shared = new SharedProcess(this.#main, this.directory, this.env);
+      this.#shared.push(shared);
+    }
+    const ended = await shared.run(args);
+    assert.equal(ended.code, 0, `${args.join(' ')}\n${ended.stdout}${ended.stderr}`);
+    return ended;
+  }
+
   /** Returns the end of each process's standard error. */
   logs(): string {
     return this.#started.map(({ stderr }) => stderr.slice(-1000)).join('\n');
@@ -90,7 +107,8 @@ export class Project implements AsyncDisposable {
 
   /** Sends SIGKILL to all processes at once, and waits for them to exit. */
   async kill(): Promise<void> {
-    await Promise.all(this.#started.splice(0).map((program) => program[Symbol.asyncDispose]()));
+    const all = [...this.#started.splice(0), ...this.#shared.splice(0)];
+    await Promise.all(all.map((one) => one[Symbol.asyncDispose]()));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

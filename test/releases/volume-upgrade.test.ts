@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
+import { setTimeout as pause } from 'node:timers/promises';
 
 import { checkout } from '../../scripts/release/checkout.ts';
 import { ROOT } from '../../scripts/root.ts';
@@ -20,6 +21,9 @@ const test = volumeTests(import.meta.filename, 'sqlite3 -version');
 
 /** Each sixth upload has this size, and the others a thousandth of it. */
 const LARGE_BYTES = 300_000;
+
+/** Without this pause, the client would use all CPU time while the test waits. */
+const UPLOAD_PAUSE_MS = 100;
 
 test(`a volume of ${PREVIOUS.version} is upgraded one node at a time, under load`, async () => {
   const old = await checkout(PREVIOUS.commit);
@@ -77,7 +81,10 @@ class Client {
   async uploadDuring(step: Promise<void>): Promise<void> {
     const ended = new AbortController();
     const keepUploading = async (): Promise<void> => {
-      while (!ended.signal.aborted) await this.#upload();
+      while (!ended.signal.aborted) {
+        await this.#upload();
+        await pause(UPLOAD_PAUSE_MS);
+      }
     };
     await Promise.all([step.finally(() => ended.abort()), keepUploading()]);
     for (const n of VOTERS) {

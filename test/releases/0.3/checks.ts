@@ -35,7 +35,7 @@ export async function checkArchived(site: Site, contents: setup.Contents): Promi
       assert.equal(await setup.archivedContent(site, name), content, name),
     );
   }
-  await site.run(['archive', 'verify', setup.archiveOf(site)]);
+  await site.call(['archive', 'verify', setup.archiveOf(site)]);
 }
 
 async function checkMoments(

@@ -112,7 +112,7 @@ export function contentsOf(site: Site, n = 1): Promise<Contents> {
 export async function archivedContent(site: Site, name: string, at?: string): Promise<string> {
   const file = site.path(`restored-${crypto.randomUUID()}.db`);
   const moment = at === undefined ? [] : ['--at', at];
-  await site.run(['restore', file, '--from', archiveOf(site), '--db', name, ...moment]);
+  await site.call(['restore', file, '--from', archiveOf(site), '--db', name, ...moment]);
   const content = contentOfFile(file);
   rmSync(file);
   return content;

@@ -83,6 +83,6 @@ export async function describeFolder(folder: string): Promise<string[]> {
 /** Exports the volume with these flags, and describes the result. */
 export async function describeExport(site: Site, ...flags: readonly string[]): Promise<string[]> {
   using folder = fs.mkdtempDisposableSync(site.path('export-'));
-  await site.run(['volume', 'export', folder.path, ...flags]);
+  await site.call(['volume', 'export', folder.path, ...flags]);
   return await describeFolder(folder.path);
 }

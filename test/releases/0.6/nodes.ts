@@ -89,6 +89,6 @@ export async function describeExport(
   ...flags: readonly string[]
 ): Promise<string[]> {
   using folder = fs.mkdtempDisposableSync(site.path('export-'));
-  await site.run(['volume', 'export', folder.path, '--volume', volume, ...flags]);
+  await site.call(['volume', 'export', folder.path, '--volume', volume, ...flags]);
   return await describeVolume(folder.path);
 }

@@ -20,6 +20,12 @@ export interface Questions {
   readonly flags: Surface;
 }
 
+/** Returns the requests of all releases. A later one may depend on what an earlier one has done. */
+export function allRequests(): string[] {
+  const text = readFileSync(join(import.meta.dirname, 'requests.txt'), 'utf8');
+  return text.trim().split('\n');
+}
+
 /** Describes the exports, commands and gRPC services of the package that is built in `root`. */
 export async function describePackage(root: string): Promise<Surface> {
   await using project = new Project(root);
@@ -71,7 +77,7 @@ async function exportsOf(project: Project, root: string): Promise<Surface> {
 
 /** The flags, choices, variables and keys in the help of a command and of its subcommands. */
 async function commandsOf(project: Project, words: readonly string[]): Promise<Surface> {
-  const { stdout: help } = await project.run([...words, '--help']);
+  const { stdout: help } = await project.call([...words, '--help']);
   const all = (pattern: RegExp, text = help): string[][] => [...text.matchAll(pattern)];
   const options = all(/^ {2}(?:(-\w), )?--([\w-]+)(?: <(.*?)>)?(.*(?:\n {3}.*)*)/gm);
   const facts = options.flatMap(([, short, name, value, about = '']) => {

@@ -12,15 +12,18 @@ import { dirname, join } from 'node:path';
 import { checkout } from '../../../scripts/release/checkout.ts';
 import { pack } from '../pack.ts';
 import { keptPath, releaseOf } from '../releases.ts';
-import { describeAnswers, describePackage, exportPaths, type Surface } from './describe.ts';
+import {
+  allRequests,
+  describeAnswers,
+  describePackage,
+  exportPaths,
+  type Surface,
+} from './describe.ts';
 
 const release = releaseOf(process.argv[2] ?? '');
 const root = await checkout(release.commit);
 
-const all = fs
-  .readFileSync(join(import.meta.dirname, 'requests.txt'), 'utf8')
-  .trim()
-  .split('\n');
+const all = allRequests();
 const parameters = inSources(
   'parameters.ts',
   /values\.(?:has|get)\('(\w+)'|^const [A-Z]+ = \[(.*)\]/gm,

@@ -32,32 +32,44 @@ export interface Entry {
   readonly values: readonly string[];
 }
 
-/**
- * Returns the changes that can break a program, and the type errors that the release's `programs`
- * have today. Writes a tsconfig.json to `directory`.
- */
-export function typeBreaks(
-  directory: string,
-  entries: readonly Entry[],
-  programs: readonly string[],
-): string[] {
-  const tsconfig = join(directory, 'tsconfig.json');
-  const files = [...entries.flatMap(({ before, now }) => [before, now]), ...programs];
-  const compilerOptions = {
-    paths: Object.fromEntries(entries.map(({ name, now }) => [name, [now]])),
-  };
-  const base = join(ROOT, 'tsconfig.json');
-  writeFileSync(tsconfig, JSON.stringify({ extends: base, compilerOptions, files, include: [] }));
-  const api = new ts.API({ cwd: directory });
-  try {
-    const project = present(api.updateSnapshot({ openProjects: [tsconfig] }).getProject(tsconfig));
-    const comparison = new Comparison(project);
+/** The export paths of a release, and its programs in TypeScript. */
+export interface Declarations {
+  readonly entries: readonly Entry[];
+  readonly programs: readonly string[];
+}
+
+/** A compiler that has loaded today's types once, together with those of several releases. */
+export class TypeCompiler {
+  readonly #api: ts.API;
+  readonly #project: ts.Project;
+
+  /** Writes a tsconfig.json to `directory`. */
+  constructor(directory: string, releases: readonly Declarations[]) {
+    const entries = releases.flatMap((release) => release.entries);
+    const programs = releases.flatMap((release) => release.programs);
+    const tsconfig = join(directory, 'tsconfig.json');
+    const files = [...new Set(entries.flatMap(({ before, now }) => [before, now])), ...programs];
+    const compilerOptions = {
+      paths: Object.fromEntries(entries.map(({ name, now }) => [name, [now]])),
+    };
+    const base = join(ROOT, 'tsconfig.json');
+    writeFileSync(tsconfig, JSON.stringify({ extends: base, compilerOptions, files, include: [] }));
+    this.#api = new ts.API({ cwd: directory });
+    const snapshot = this.#api.updateSnapshot({ openProjects: [tsconfig] });
+    this.#project = present(snapshot.getProject(tsconfig));
+  }
+
+  /** Returns the changes that can break a release's programs, and their type errors. */
+  breaksOf({ entries, programs }: Declarations): string[] {
+    const comparison = new Comparison(this.#project);
     const errors = programs.flatMap((file) =>
-      project.program.getSemanticDiagnostics(file).map(({ text }) => `${file}: ${text}`),
+      this.#project.program.getSemanticDiagnostics(file).map(({ text }) => `${file}: ${text}`),
     );
     return [...entries.flatMap((entry) => comparison.ofEntry(entry)), ...errors];
-  } finally {
-    api.close();
+  }
+
+  close(): void {
+    this.#api.close();
   }
 }
 

@@ -1,0 +1,5 @@
+// Tier: long
+
+import { testPrograms } from './programs.ts';
+
+testPrograms('early');
