@@ -16,10 +16,11 @@ export const RELEASES: readonly Release[] = [
   { version: '0.5', commit: '271b510a0713b7690aff88ef42873f55c5ce47dc' },
   { version: '0.6', commit: 'bc293ffeabdc678e0f640830d4083352476896a2' },
   { version: '0.7', commit: '992e31abe66e8b17574ee2ca7157a0f953275aed' },
+  { version: '0.8', commit: 'eba3c34e2c2f8a69442898e7aa2c02d922918ff2' },
 ];
 
 /** The release from which a cluster can be upgraded while it runs. */
-export const PREVIOUS: Release = releaseOf('0.7');
+export const PREVIOUS: Release = releaseOf('0.8');
 
 /** Returns the release with this version, or throws if there is none. */
 export function releaseOf(version: string): Release {

@@ -1,36 +1,39 @@
 // Tier: long
 
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
-import { mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
+import { setTimeout as pause } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
-import { promisify } from 'node:util';
 
 import { checkout, MissingCommitError } from '../../scripts/release/checkout.ts';
-import { ROOT } from '../../scripts/root.ts';
-import type { Summary } from '../../src/cli/cluster/summary.ts';
-import { RELEASE_FORMAT } from '../../src/database/state/entry.ts';
 import type * as client from '../../src/sdk/remote/index.ts';
 import { until } from '../cluster/nodes.ts';
-import { MAIN, runProgram } from '../cluster/program.ts';
-import { FaultCluster, stableSpecs } from '../fault/cluster.ts';
+import { runProgram } from '../cluster/program.ts';
+import type { FaultCluster } from '../fault/cluster.ts';
 import { Load } from '../fault/load.ts';
 import { send } from '../fault/sql.ts';
 import { PREVIOUS } from './releases.ts';
+import {
+  archiveIn,
+  checkOldStatus,
+  checkWayBack,
+  startRelease,
+  statusOf,
+  TIMEOUT_MS,
+  upgrade,
+  versionOf,
+} from './rolling.ts';
 
 /** The databases with a `Writer`. `main` has a `Load`, and `idle` is woken by mixed versions. */
 const WRITTEN = ['plain', 'chain', 'streamed'] as const;
 const CHAIN = ['n1', 'n2', 'n3'];
 /** In this order, the chain first has an old head with a new member, and then the reverse. */
 const UPGRADE_ORDER = [1, 0, 2];
-const TIMEOUT_MS = 60_000;
+/** The pause of a `Writer` while the test waits for something else. It saves CPU time. */
+const WRITER_PAUSE_MS = 20;
 const TABLE = 'CREATE TABLE item (n INTEGER)';
-
-/** Runs the Node program that the link in $0 points to, in place of the one in the arguments. */
-const THROUGH_LINK = ['sh', '-c', 'node=$1; shift 2; exec "$node" "$0" "$@"'];
 
 test(`a cluster of ${PREVIOUS.version} is upgraded one node at a time, under load`, async (t) => {
   const old = await checkout(PREVIOUS.commit).catch((error: unknown) => {
@@ -38,14 +41,7 @@ test(`a cluster of ${PREVIOUS.version} is upgraded one node at a time, under loa
     t.skip(error.message);
   });
   if (old === undefined) return;
-  await using cluster = await FaultCluster.start(async (directory) =>
-    (await stableSpecs(directory)).map((spec) => {
-      symlinkSync(join(old, 'dist/cli/main.js'), `${spec.directory}.js`);
-      mkdirSync(join(directory, 'archive'), { recursive: true });
-      const args = [...spec.args, '--archive', archiveIn(directory)];
-      return { ...spec, args, prefix: [...THROUGH_LINK, `${spec.directory}.js`] };
-    }),
-  );
+  await using cluster = await startRelease(old);
   // The application is not upgraded.
   const { connect }: typeof client = await import(
     pathToFileURL(join(old, 'dist/sdk/remote/index.js')).href
@@ -69,7 +65,10 @@ test(`a cluster of ${PREVIOUS.version} is upgraded one node at a time, under loa
   await progress();
   for (const [step, at] of UPGRADE_ORDER.entries()) {
     assert.equal(await versionOf(cluster.url(at)), `${PREVIOUS.version}.0`);
-    await checkStatus(cluster, UPGRADE_ORDER.slice(step));
+    const older = UPGRADE_ORDER.slice(step).map((one) => CHAIN[one]);
+    const { running, unchecked } = await statusOf(cluster, PREVIOUS);
+    assert.deepEqual(running, new Set(older));
+    assert.deepEqual(unchecked, new Set());
     await upgrade(cluster, at);
     await until('the chain to have all members', async () => {
       const chain = (await db.databases.list()).find(({ name }) => name === 'chain')?.chain;
@@ -105,59 +104,6 @@ test(`a cluster of ${PREVIOUS.version} is upgraded one node at a time, under loa
   t.diagnostic(`acknowledged writes: ${[acknowledged, ...counts].join(', ')}`);
 });
 
-/** Today's `status` shows the version of each `older` node, and says that it was not checked. */
-async function checkStatus(cluster: FaultCluster, older: readonly number[]): Promise<void> {
-  const { nodes, problems } = await until('an available cluster', async () => {
-    const { code, stdout } = await runProgram(['status', cluster.urls.join(), '--json']);
-    return code === 0 ? (JSON.parse(stdout) as Summary) : null;
-  });
-  const ids = older.map((at) => CHAIN[at]);
-  const shown = nodes.filter(({ up, version }) => up && version === `${PREVIOUS.version}.0`);
-  const unchecked = problems.filter(({ kind }) => kind === 'node-older');
-  assert.deepEqual(new Set(shown.map(({ id }) => id)), new Set(ids));
-  assert.deepEqual(new Set(unchecked.map(({ node }) => node)), new Set(ids));
-}
-
-/** The old release's `status` finds all the metrics that it reads on today's nodes. */
-async function checkOldStatus(cluster: FaultCluster, old: string): Promise<void> {
-  const words = [join(old, 'dist/cli/main.js'), 'status', cluster.urls.join()];
-  const { stdout } = await promisify(execFile)(process.execPath, words);
-  assert.match(stdout, /^The cluster is available: 3 of 3/);
-  assert.doesNotMatch(stdout, /could not run|cannot ask/);
-}
-
-/** Stops a node, and starts today's code with the same command line. */
-async function upgrade(cluster: FaultCluster, at: number): Promise<void> {
-  const node = cluster.node(at);
-  await node.stop(TIMEOUT_MS);
-  rmSync(`${node.spec.directory}.js`);
-  symlinkSync(MAIN, `${node.spec.directory}.js`);
-  await cluster.restart(at);
-  const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
-  assert.equal(await versionOf(node.url), version);
-}
-
-/**
- * Returns a node to the old release. If the stored format has changed, it must stop with advice,
- * and the others go on. Otherwise it must work.
- */
-async function checkWayBack(cluster: FaultCluster, old: string): Promise<void> {
-  const node = cluster.node(2);
-  await node.stop(TIMEOUT_MS);
-  rmSync(`${node.spec.directory}.js`);
-  symlinkSync(join(old, 'dist/cli/main.js'), `${node.spec.directory}.js`);
-  node.start();
-  const before = await import(pathToFileURL(join(old, 'src/database/state/entry.ts')).href);
-  if (before.RELEASE_FORMAT === RELEASE_FORMAT) {
-    await cluster.ready(0, 1, 2);
-    assert.equal((await runProgram(['verify', cluster.urls.join(), '--full'])).code, 0);
-    return;
-  }
-  await until('the old release to exit', async () => cluster.exits[4] ?? null, TIMEOUT_MS);
-  assert.match(JSON.stringify(cluster.lines.slice(-20)), /older quorlite .* Update the node/);
-  await cluster.ready(0, 1);
-}
-
 /** Asserts that the history and the archive, from both versions, have `idle` at each time. */
 async function checkPast(
   { directory }: FaultCluster,
@@ -186,10 +132,6 @@ async function checkPast(
   }
 }
 
-function archiveIn(directory: string): string {
-  return pathToFileURL(join(directory, 'archive')).href;
-}
-
 /** Waits until a database sleeps on all nodes. */
 async function asleep(cluster: FaultCluster): Promise<void> {
   for (const url of cluster.urls) {
@@ -199,12 +141,6 @@ async function asleep(cluster: FaultCluster): Promise<void> {
       ) || null;
     await until('a database to sleep', look, 2 * TIMEOUT_MS);
   }
-}
-
-async function versionOf(url: string): Promise<unknown> {
-  return JSON.parse(
-    (await send(`${url}/status?key=build.quorlite_version`, null, TIMEOUT_MS)).text,
-  );
 }
 
 /** Makes a node the leader of the Raft databases under load, until it stays so during `work`. */
@@ -281,6 +217,7 @@ class Writer implements AsyncDisposable {
       await this.#db.execute`INSERT INTO item VALUES (${this.#count})`;
       const newest = await this.#db.get`SELECT n FROM item ORDER BY rowid DESC LIMIT 1`;
       assert.deepEqual(newest, { n: this.#count });
+      await pause(WRITER_PAUSE_MS);
     }
   }
 }
