@@ -1,7 +1,6 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import os from 'node:os';
 import path from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
 
 import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import {
@@ -11,7 +10,7 @@ import {
   NodeProcess,
   type NodeSpec,
 } from '../../src/cli/processes.ts';
-import { until } from '../cluster/nodes.ts';
+import { poll } from '../cluster/poll.ts';
 import { send } from './sql.ts';
 
 /** Share a compile cache between clusters and test runs. It halves the startup time of nodes. */
@@ -27,12 +26,7 @@ process.env['NODE_COMPILE_CACHE'] ??= path.join(
 export const ELECTION_MS = 3000;
 
 /** `serve` arguments that keep a busy machine from causing elections. */
-export const STABLE_LEADER: readonly string[] = [
-  '--election-timeout',
-  `${ELECTION_MS}ms`,
-  '--heartbeat',
-  '50ms',
-];
+export const STABLE_LEADER: readonly string[] = ['--election-timeout', `${ELECTION_MS}ms`];
 
 /** The timeout of one readiness check. */
 const ANSWER_MS = 2000;
@@ -40,10 +34,6 @@ const ANSWER_MS = 2000;
 const STATUS_MS = 10_000;
 /** Enough time to start three processes, or for several elections, on a busy machine. */
 const READY_MS = 60_000;
-/** The pause between readiness checks, which leaves CPU time for the starting node. */
-const READY_PAUSE_MS = 25;
-/** The pause between requests for /status during an election, which can take seconds. */
-const LEADER_PAUSE_MS = 50;
 
 /** A node's state, as reported by /status. */
 export interface NodeState {
@@ -62,6 +52,9 @@ export interface Lead {
   readonly term: number;
 }
 
+/** Returns the specs of the nodes whose data is to be in `directory`. */
+type MakeSpecs = (directory: string) => readonly NodeSpec[] | Promise<readonly NodeSpec[]>;
+
 /** A cluster of real processes. Disposing kills them and removes their directory. */
 export class FaultCluster implements AsyncDisposable {
   readonly nodes: readonly NodeProcess[];
@@ -76,19 +69,22 @@ export class FaultCluster implements AsyncDisposable {
     this.nodes = specs.map((spec) => new NodeProcess(spec, { onLine, onExit }));
   }
 
+  /** Returns the nodes from `makeSpecs`, and starts none of them. */
+  static async prepare(makeSpecs: MakeSpecs = stableSpecs): Promise<FaultCluster> {
+    const directory = await mkdtemp(path.join(os.tmpdir(), 'quorlite-fault-'));
+    return new FaultCluster(directory, await makeSpecs(directory));
+  }
+
   /**
    * Starts the nodes from `makeSpecs` (by default, three on loopback) and waits until they are
    * ready. If `count` is given, starts only the first `count` nodes.
    */
   static async start(
-    makeSpecs: (
-      directory: string,
-    ) => readonly NodeSpec[] | Promise<readonly NodeSpec[]> = stableSpecs,
+    makeSpecs: MakeSpecs = stableSpecs,
     count: number = Infinity,
   ): Promise<FaultCluster> {
-    const directory = await mkdtemp(path.join(os.tmpdir(), 'quorlite-fault-'));
     await using undo = new AsyncDisposableStack();
-    const cluster = undo.use(new FaultCluster(directory, await makeSpecs(directory)));
+    const cluster = undo.use(await FaultCluster.prepare(makeSpecs));
     const started = cluster.nodes.slice(0, count);
     for (const node of started) node.start();
     await cluster.ready(...started.keys());
@@ -140,14 +136,12 @@ export class FaultCluster implements AsyncDisposable {
     const asked = which.length > 0 ? which : this.nodes.map((_, at) => at);
     for (const at of asked) {
       const { url } = this.node(at);
-      await until(
+      await poll(
         `node ${at} to be ready`,
         async () => {
           if (!this.node(at).running) throw new Error(`Node ${at} exited: ${this.output(at)}`);
           const target = `${url}/readyz?sync&timeout=${ANSWER_MS}ms`;
-          if ((await send(target, null, ANSWER_MS)).status === 200) return true;
-          await pause(READY_PAUSE_MS);
-          return null;
+          return (await send(target, null, ANSWER_MS)).status === 200 || null;
         },
         READY_MS,
       );
@@ -173,9 +167,7 @@ export class FaultCluster implements AsyncDisposable {
       const leads = states[asked.indexOf(at)]?.role === 'Leader';
       return agree && leads ? { at, term: first.term } : null;
     };
-    const lookOrPause = async (): Promise<Lead | null> =>
-      (await look()) ?? pause(LEADER_PAUSE_MS, null);
-    return until('a leader', lookOrPause, READY_MS);
+    return poll('a leader', look, READY_MS);
   }
 
   /** Returns the indexes of all nodes except the given ones. */

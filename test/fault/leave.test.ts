@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { until } from '../cluster/nodes.ts';
+import { poll } from '../cluster/poll.ts';
 import { FaultCluster, loopbackSpecs, STABLE_LEADER } from './cluster.ts';
 import { ask } from './sql.ts';
 
@@ -34,7 +35,7 @@ async function describe(url: string): Promise<string> {
 
 /** Waits until all nodes are members and have all rows. Restarts nodes that exit, if it may. */
 async function isWhole(cluster: FaultCluster, mayRestart = true): Promise<void> {
-  await until(
+  await poll(
     'three voters with all rows',
     async () => {
       for (const [at, node] of cluster.nodes.entries()) {
@@ -52,7 +53,7 @@ async function isWhole(cluster: FaultCluster, mayRestart = true): Promise<void> 
 /** Removes the third node through the first. */
 async function removeThird(cluster: FaultCluster): Promise<void> {
   const body = JSON.stringify({ id: cluster.node(2).spec.id });
-  await until('the removal', async () => {
+  await poll('the removal', async () => {
     return (await fetch(`${cluster.url(0)}/remove`, { method: 'DELETE', body })).ok || null;
   });
 }

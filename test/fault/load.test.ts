@@ -5,14 +5,16 @@ import { randomInt } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { test } from 'node:test';
+import { after, test } from 'node:test';
 
 import { until } from '../cluster/nodes.ts';
+import { poll } from '../cluster/poll.ts';
+import { repetitions } from '../soak.ts';
 import { FaultCluster } from './cluster.ts';
 import { isAcknowledged, numberIn, read, write } from './sql.ts';
 
 /** The number of database uploads to interrupt. Set `LOADS=50` for a longer run. */
-const LOADS = Number(process.env['LOADS'] ?? 8);
+const LOADS = Number(process.env['LOADS'] ?? repetitions({ usual: 2, soak: 8 }));
 
 /**
  * The number of rows in each uploaded file. This makes the file a few megabytes large, so that the
@@ -22,6 +24,10 @@ const ROWS = 20_000;
 
 /** How many successful writes the test sends to each node after every restart of the cluster. */
 const WRITES = 50;
+const RESTARTS = repetitions({ usual: 1, soak: 3 });
+
+const cluster = await FaultCluster.start();
+after(() => cluster[Symbol.asyncDispose]());
 
 /** Creates a SQLite file in which every row contains `mark`. */
 function makeFile(directory: string, mark: number): Buffer {
@@ -51,8 +57,8 @@ function remains(directory: string): readonly string[] {
 }
 
 /** Waits until no database upload is in progress and all temporary files are removed. */
-async function settled(cluster: FaultCluster): Promise<void> {
-  await until('temporary files to be removed', async () => {
+async function settled(): Promise<void> {
+  await poll('temporary files to be removed', async () => {
     const response = await fetch(`${cluster.url(0)}/databases`);
     if (response.status === 503) return null;
     const { databases } = (await response.json()) as { databases: readonly { id: number }[] };
@@ -66,28 +72,31 @@ async function settled(cluster: FaultCluster): Promise<void> {
 }
 
 test(`${LOADS} interrupted loads each leave the old or the complete new content`, async () => {
-  await using cluster = await FaultCluster.start();
   let mark = 0;
-  const first = await load(cluster.url(0), makeFile(cluster.directory, 0), AbortSignal.any([]));
-  assert.equal(first, true);
+  const first = makeFile(cluster.directory, 0);
+  const startedMs = performance.now();
+  assert.equal(await load(cluster.url(0), first, AbortSignal.any([])), true);
+  const loadMs = Math.ceil(performance.now() - startedMs);
   for (let next = 1; next <= LOADS; next++) {
     const file = makeFile(cluster.directory, next);
     const at = randomInt(3);
     const client = new AbortController();
     const loading = load(cluster.url(at), file, client.signal);
     const kills = next % 2 === 0;
+    // The first abort and the first kill come early, so that they meet their loads.
+    const delayMs = randomInt(next <= 2 ? Math.ceil(loadMs / 2) : 1500);
     const interrupt = setTimeout(() => {
       if (kills) cluster.signal(at, 'SIGKILL');
       else client.abort();
-    }, randomInt(1500));
+    }, delayMs);
     const outcome = await loading;
     clearTimeout(interrupt);
     // If the upload finished before the timer fired, the node is still running, so kill it now.
     if (kills) await cluster.kill(at);
     if (kills) await cluster.restart(at);
     // The cluster may finish installing the uploaded file even after the client has disconnected.
-    await settled(cluster);
-    const seen = await until('a node to answer', async () => {
+    await settled();
+    const seen = await poll('a node to answer', async () => {
       const sql = 'SELECT CASE WHEN min(mark) = max(mark) THEN min(mark) ELSE -1 END FROM t';
       return numberIn(await read(cluster.url((at + 1) % 3), 'linearizable', sql));
     });
@@ -98,7 +107,7 @@ test(`${LOADS} interrupted loads each leave the old or the complete new content`
         `expected the rows of file ${mark} or ${next}, found ${seen}`,
       );
     mark = seen;
-    const written = await until('a write', async () => {
+    const written = await poll('a write', async () => {
       const answer = await write(cluster.url(at), [`INSERT INTO t VALUES(${mark}, '')`]);
       return isAcknowledged(answer) ? true : null;
     });
@@ -107,11 +116,10 @@ test(`${LOADS} interrupted loads each leave the old or the complete new content`
 });
 
 test('after a load, writes made right after a full restart are kept', async () => {
-  await using cluster = await FaultCluster.start();
-  const file = makeFile(cluster.directory, 1);
+  const file = makeFile(cluster.directory, LOADS + 1);
   assert.equal(await load(cluster.url(0), file, AbortSignal.any([])), true);
   const written: number[] = [];
-  for (let round = 0; round < 3; round++) {
+  for (let round = 0; round < RESTARTS; round++) {
     await cluster.kill(0, 1, 2);
     for (const node of cluster.nodes) node.start();
     const writeFrom = async (url: string, from: number): Promise<void> => {

@@ -10,6 +10,7 @@ import { runWriter } from '../../src/cli/demo/writer.ts';
 import { judge } from '../../src/cli/verify/verify.ts';
 import { portTo } from '../../src/sdk/remote/port-to.ts';
 import { until } from '../cluster/nodes.ts';
+import { repetitions } from '../soak.ts';
 import { isAcknowledged, write as sendWrite } from './sql.ts';
 
 const VERIFY_MS = 30_000;
@@ -20,15 +21,23 @@ const VERIFY_MS = 30_000;
  */
 const OUTAGE_PAUSE_MS = 100;
 
+/** The pause before each write while the load only has to be present. */
+const BACKGROUND_PAUSE_MS = repetitions({ usual: 250, soak: 0 });
+
+/** The load stays at full speed this long after `acknowledges`, so the next fault meets it. */
+const FULL_SPEED_MS = 500;
+
 /**
  * A write workload for fault tests, built on `quorlite demo`. Every write has an id and is sent
  * once. At the end, the outcomes reported to the clients are compared with the database.
+ * The writers run at full speed during and just after `acknowledges`, and slowly at other times.
  */
 export class Load implements AsyncDisposable {
   readonly ledger: Ledger;
   readonly #writers: number;
   readonly #end = new AbortController();
   readonly #running: Promise<unknown>;
+  #fullSpeedUntilMs = 0;
 
   /** Use `Load.start()` instead. */
   constructor(urls: readonly string[], writers: number) {
@@ -50,7 +59,10 @@ export class Load implements AsyncDisposable {
     const wanted = this.ledger.count('acknowledged') + count;
     await until(
       `${count} more acknowledged writes`,
-      () => (this.ledger.count('acknowledged') >= wanted ? true : null),
+      () => {
+        this.#fullSpeedUntilMs = performance.now() + FULL_SPEED_MS;
+        return this.ledger.count('acknowledged') >= wanted || null;
+      },
       30_000,
     );
   }
@@ -84,6 +96,8 @@ export class Load implements AsyncDisposable {
     let node = writer;
     let failures = 0;
     const write = async (statements: readonly string[]): Promise<Outcome> => {
+      if (performance.now() > this.#fullSpeedUntilMs)
+        await pause(SYSTEM_CLOCK, BACKGROUND_PAUSE_MS, this.#end.signal);
       const answer = await sendWrite(urls[node % urls.length] ?? '', statements);
       failures = isAcknowledged(answer) ? 0 : failures + 1;
       if (failures === 0) return 'acknowledged';

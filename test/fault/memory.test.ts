@@ -13,6 +13,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { localCluster } from '../../src/cli/processes.ts';
 import { until } from '../cluster/nodes.ts';
+import { repetitions } from '../soak.ts';
 import { FaultCluster, STABLE_LEADER } from './cluster.ts';
 import { isAcknowledged, numberIn, read, send, write } from './sql.ts';
 
@@ -21,6 +22,9 @@ const OVERLOAD_MS = 1000 * Number(process.env['OVERLOAD_SECONDS'] ?? 1);
 const DATABASES = 24;
 const ROWS = 'WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT';
 const LARGE_READ = `${ROWS} 7500) SELECT printf('%01000d', i) FROM n`;
+/** Each sort has 60 MB. Its time depends on the number of rows, and its memory does not. */
+const SORT_ROWS = repetitions({ usual: 75_000, soak: 300_000 });
+const SORT = `${ROWS} ${SORT_ROWS}) SELECT count(DISTINCT randomblob(${60e6 / SORT_ROWS})) FROM n`;
 const MANY_VALUES = JSON.stringify(Array.from({ length: 30_000 }, () => ['SELECT ?,?,?', 1, 2, 3]));
 
 /** The memory that a container is charged for and cannot give back, in MiB. */
@@ -128,7 +132,7 @@ function kindsOfLoad(url: string, written: { rows: number }): Kinds {
     'large values': [16, () => insert(largeInsert)],
     'many values': [16, () => post('/db/execute?transaction', MANY_VALUES)],
     'bodies that never end': [500, () => stall(unsent)],
-    sorts: [8, () => query(`${ROWS} 300000) SELECT count(DISTINCT randomblob(200)) FROM n`)],
+    sorts: [8, () => query(SORT)],
     'many databases': [DATABASES, (client) => post(`/db/execute?db=d${client}`, spread)],
   };
   const mixed = Object.values(kinds).filter(([clients]) => clients < 100);

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { setTimeout as pause } from 'node:timers/promises';
 
-import { until } from '../cluster/nodes.ts';
+import { poll } from '../cluster/poll.ts';
 import { ELECTION_MS, FaultCluster, type Lead } from './cluster.ts';
 import { isolatedTest } from './isolated.ts';
 import { Load } from './load.ts';
@@ -32,7 +32,7 @@ async function startInNetwork(
 /** Waits until the node steps down as leader, and returns the elapsed milliseconds. */
 async function waitForStepDown(cluster: FaultCluster, at: number): Promise<number> {
   const since = performance.now();
-  await until('the old leader to step down', async () => {
+  await poll('the old leader to step down', async () => {
     const state = await cluster.state(at);
     return state !== null && state.role !== 'Leader' ? true : null;
   });
@@ -118,7 +118,7 @@ isolatedTest({
     // win an election anyway, so the test would prove nothing.
     await cluster.ready();
     network.partition(lead.at, apart);
-    await until('the node to lose contact with the leader', async () => {
+    await poll('the node to lose contact with the leader', async () => {
       const state = await cluster.state(apart);
       return state !== null && state.leader === '' ? true : null;
     });

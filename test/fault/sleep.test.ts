@@ -8,6 +8,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 
 import type { NodeSpec } from '../../src/cli/processes.ts';
 import { until } from '../cluster/nodes.ts';
+import { poll } from '../cluster/poll.ts';
 import { FaultCluster, STABLE_LEADER } from './cluster.ts';
 import { isolatedTest } from './isolated.ts';
 import { Network, NETWORK_NEEDS } from './network.ts';
@@ -15,6 +16,8 @@ import { withRoles, specsWithRoles } from './roles.ts';
 import { ask, send } from './sql.ts';
 
 const HEAL_MS = 30_000;
+/** A node needs more than 10 ms for `/metrics`. */
+const METRICS_PAUSE_MS = 1000;
 const COUNT = 'SELECT count(*) FROM t';
 
 async function call(url: string, path: string): Promise<void> {
@@ -35,7 +38,7 @@ async function metric(url: string, series: string): Promise<number> {
 
 function untilAsleep({ urls }: FaultCluster): Promise<true> {
   return until('all databases but main to sleep', async () => {
-    await pause(200);
+    await pause(METRICS_PAUSE_MS);
     const awake = await Promise.all(
       urls.map((url) => metric(url, 'quorlite_databases{state="awake"}')),
     );
@@ -45,7 +48,7 @@ function untilAsleep({ urls }: FaultCluster): Promise<true> {
 
 function untilReadable(url: string, name: string): Promise<unknown> {
   const read = () => ask(url, `query?db=${name}`, COUNT).catch(() => null);
-  return until(`${name} to be readable`, read, HEAL_MS);
+  return poll(`${name} to be readable`, read, HEAL_MS);
 }
 
 test('with a witness, a data node that was down gets the databases that it missed', async () => {
@@ -88,7 +91,7 @@ isolatedTest({
     await untilAsleep(cluster);
     for (const voter of [0, 1, 2]) network.partition(3, voter);
     await until('the replica to lose its connections', async () => {
-      await pause(200);
+      await pause(METRICS_PAUSE_MS);
       return (await metric(cluster.url(3), 'quorlite_members_connected')) === 0 || null;
     });
     await assert.rejects(ask(cluster.url(3), 'query?db=u', COUNT));

@@ -19,11 +19,12 @@ export class SmallDisk {
   readonly #at: string;
   readonly #ballast: string;
 
-  /** Mounts the file system at `at`, keeping the directory's existing content. */
+  /** Mounts the file system at `at`, keeping the directory's content if it exists. */
   constructor(at: string, sizeMib: number) {
     this.#at = at;
     this.#ballast = path.join(at, 'ballast');
     const before = `${at}.before`;
+    mkdirSync(at, { recursive: true });
     renameSync(at, before);
     mkdirSync(at);
     run('mount', '-t', 'tmpfs', '-o', `size=${sizeMib}m`, 'tmpfs', at);
