@@ -13,7 +13,7 @@ const WATCH = 'cluster/control/watch.ts';
 /** The bugs, by name. */
 export const FAILOVER_BUGS: Readonly<Record<string, Bug>> = {
   'failover: the pods go before the label': {
-    story: 'failover/dead',
+    story: 'failover/slow-labels',
     edits: [[RULES, ' && !labelled.includes(pod.machine)', '']],
   },
   'failover: a deletion has no precondition': {

@@ -2,9 +2,10 @@
 
 import { must } from '../../../src/base/pure/assert.ts';
 import { timeText } from '../../../src/database/history/moment.ts';
-import { NO_API_FAULTS } from '../../kubernetes/api-link.ts';
+import { ApiLink, NO_API_FAULTS } from '../../kubernetes/api-link.ts';
 import { SOON_MS, valueOf } from '../attach/scene.ts';
 import { drawFaults, MILD_FAULTS } from '../draw-plan.ts';
+import { intercept } from '../intercept.ts';
 import { failsOver, NAMESPACE } from './control-plane.ts';
 import type { FailoverScene } from './scene.ts';
 
@@ -32,6 +33,21 @@ export async function loseMachine(scene: FailoverScene): Promise<void> {
   }
   await scene.expectHealthy();
   scene.expectRestarts(({ trait }) => (trait === 'pinned' ? 6 * scene.hosts.length : 1));
+}
+
+/** A machine dies while changes of labels take two seconds, as behind a slow admission hook. */
+export async function loseMachineWithSlowLabels(scene: FailoverScene): Promise<void> {
+  const victim = scene.draw.pick(scene.hosts);
+  await scene.deploy(victim, 'plain');
+  using _slow = intercept(ApiLink.prototype, 'send', (send) => {
+    return async function (this: ApiLink, request, signal) {
+      if (request.verb === 'patch' && request.kind === 'Node') await scene.world.sleep(2000);
+      return await send.call(this, request, signal);
+    };
+  });
+  scene.promises.troubled = [victim.id];
+  scene.kubeletOf(victim).powerOff();
+  await scene.expectRunning(FAILOVER_MS);
 }
 
 /** A machine without volumes dies just as it gets a pod. It may be removed before anybody acts. */

@@ -18,6 +18,7 @@ import {
   loseIdleMachine,
   loseKubelet,
   loseMachine,
+  loseMachineWithSlowLabels,
   misconfigure,
   removeWorkload,
   rollOut,
@@ -35,6 +36,7 @@ const SCRIPTED: Partial<Plan> = {
 export const FAILOVER_STORIES: readonly Story[] = [
   { ...storyOf('failover', failAtRandom, (draw) => ({ roles: draw.pick(CLUSTERS) })), weight: 8 },
   storyOf('failover/dead', loseMachine),
+  storyOf('failover/slow-labels', loseMachineWithSlowLabels),
   storyOf('failover/idle', loseIdleMachine),
   storyOf('failover/removed', removeWorkload),
   storyOf('failover/starved', starveMachine, (draw) => ({

@@ -64,8 +64,7 @@ export async function giveWayInOrder(scene: LineScene): Promise<void> {
 
 /** Far below the line, nothing is refused. A drop warns unless some node has room for its undo. */
 export async function workBelowLine(scene: LineScene): Promise<void> {
-  const { cluster, draw, world } = scene;
-  const roomy = draw.pick(cluster.members);
+  const { cluster, world } = scene;
   for (const one of cluster.members) scene.leaveAboveLine(one, -LINE_BYTES / 4);
   await scene.createWith(SHOP, PHOTOS);
   await scene.clone(SHOP, 'fork');
@@ -73,11 +72,16 @@ export async function workBelowLine(scene: LineScene): Promise<void> {
   scene.expect(/--keep-free/.test(lost.warnings.join()), 'a drop promises an undo without room');
   await world.sleep(KUBELET_MS);
   await scene.expectDropped('');
-  scene.leaveAboveLine(roomy, AMPLE_BYTES);
-  const { id, warnings } = await scene.dropNow('fork');
-  scene.expect(warnings.length === 0, `a node has room, but: ${warnings.join()}`);
-  await world.sleep(SETTLE_MS);
-  await scene.undrop({ volume: 'fork', id: Number(id), life: scene.lifeOf('fork') });
+  // In some round, a short node answers before the one with room.
+  for (const roomy of cluster.members) {
+    for (const one of cluster.members)
+      scene.leaveAboveLine(one, one === roomy ? AMPLE_BYTES : -LINE_BYTES / 4);
+    await world.sleep(KUBELET_MS);
+    const { id, warnings } = await scene.dropNow('fork');
+    scene.expect(warnings.length === 0, `${roomy.id} has room, but: ${warnings.join()}`);
+    await world.sleep(SETTLE_MS);
+    await scene.undrop({ volume: 'fork', id: Number(id), life: scene.lifeOf('fork') });
+  }
 }
 
 /** The copies of an undrop take all disks below the line, and then the attempt fails. */

@@ -11,7 +11,7 @@ export const LOSS_BUGS: Readonly<Record<string, Bug>> = {
     edits: [[SURVIVAL, 'one.copy?.hasState === true && one.copy.commit >= copy.after', 'true']],
   },
   'losses: the status of a volume is that of its last database': {
-    story: 'survival/warned-files',
+    story: 'survival/warned-uploads',
     edits: [['cluster/redundancy/report.ts', 'if (a === b) return a;', 'return b;']],
   },
   'losses: the status takes a slow standby for a lost copy': {

@@ -81,7 +81,7 @@ export const SET_BACK_BUGS: Readonly<Record<string, Bug>> = {
     ],
   },
   'set-back: an archive that has lost its end counts as ahead': {
-    story: 'set-back/sound',
+    story: 'set-back/lost-mark',
     edits: [
       [
         'cluster/archive/catalog-order.ts',

@@ -3,7 +3,7 @@
  * back under it, and no such cluster uploads anything. Any other cluster serves.
  */
 
-import { must } from '../../../src/base/pure/assert.ts';
+import { assert, must } from '../../../src/base/pure/assert.ts';
 import { CleanupStack } from '../../../src/base/pure/cleanup-stack.ts';
 import { ClusterRestore } from '../../../src/cluster/archive/restore-cluster.ts';
 import { Machines } from '../../../src/replication/host/groups/machines.ts';
@@ -54,6 +54,7 @@ export const SET_BACK_STORIES: readonly Story[] = [
   storyOf('restore-option', voters(3), tellRestoreOption),
   storyOf('unreachable', voters(3), tellUnreachable),
   storyOf('sound', voters(3), tellSound),
+  storyOf('lost-mark', voters(3), tellLostMark),
   storyOf('version', voters(1), tellVersion),
 ];
 
@@ -231,6 +232,21 @@ async function tellSound(steps: ScriptSteps): Promise<void> {
     restartAll(steps);
     await change(steps, draw.pick(Object.keys(CHANGES)), id + 1);
   }
+  await steps.pause(5000);
+  await change(steps, 'row', 30);
+}
+
+/** The archive loses its record of the newest change of the catalog. That is no set-back. */
+async function tellLostMark(steps: ScriptSteps): Promise<void> {
+  const { bucket } = steps.cluster;
+  const earlier = new Set(bucket.names);
+  await change(steps, 'user', 10);
+  await steps.pause(3000);
+  const lost = bucket.names.filter((name) => name.startsWith('log/') && !earlier.has(name));
+  assert(lost.length > 0, () => 'The change has not reached the archive');
+  for (const name of lost) bucket.lose(name);
+  restartAll(steps);
+  await change(steps, 'row', 11);
   await steps.pause(5000);
   await change(steps, 'row', 30);
 }

@@ -82,6 +82,9 @@ export const writeFiles: SurvivalStep = (scene) =>
     unlink('deleted'),
   );
 
+/** Writes 1.4 MB of large files, and no SQLite file. */
+export const uploadFiles: SurvivalStep = (scene) => scene.run(...scene.uploads(10));
+
 /** Writes just more than the logs keep. */
 export const writeLittle: SurvivalStep = async (scene) => {
   const { tables, draw } = scene;
@@ -165,6 +168,14 @@ export const expectAlarm: SurvivalStep = async (scene) => {
   if (!isNamed || !own.causes.some(({ kind }) => kind === 'no-room'))
     scene.world.violate('survival', `the witness has no room, but: ${JSON.stringify(own)}`);
   scene.world.count('survival: alarms raised');
+};
+
+/** The status says that the loss of the active machine would destroy the volume. */
+export const expectVolumeAlarm: SurvivalStep = async (scene) => {
+  const { groups } = await scene.persist('report', ({ db }) => db.cluster.redundancy());
+  const own = groups.find(({ volumes }) => volumes.includes(FILES));
+  if (own === undefined || survives(own, [scene.active.id]))
+    scene.world.violate('survival', `the witness lacks files, but: ${JSON.stringify(own)}`);
 };
 
 /** The status says that everything would survive the loss of the active machine. */

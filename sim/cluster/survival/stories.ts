@@ -14,6 +14,7 @@ import {
   destroy,
   expectAlarm,
   expectNoAlarm,
+  expectVolumeAlarm,
   expectWithinRoom,
   forkRows,
   interruptHandover,
@@ -28,6 +29,7 @@ import {
   slowStandbys,
   stopStandbys,
   type SurvivalStep,
+  uploadFiles,
   writeFiles,
   writeLittle,
   writeRows,
@@ -112,6 +114,17 @@ export const SURVIVAL_STORIES: readonly Story[] = [
     [...SHORT_OF_ROOM, writeFiles, rest, writeFiles, writeFiles, rest],
     BRANCHED,
   ),
+  // The volume's SQLite file is safe, and only its other files are at risk.
+  storyOf('survival/warned-uploads', [
+    writeLittle,
+    rest,
+    ...SHORT_OF_ROOM,
+    uploadFiles,
+    rest,
+    uploadFiles,
+    expectVolumeAlarm,
+    catchUp,
+  ]),
   storyOf('survival/no-alarm', [rest, slowStandbys, writeRows, writeFiles], BRANCHED),
 ];
 
