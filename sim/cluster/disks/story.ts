@@ -4,9 +4,11 @@
  */
 
 import { must } from '../../../src/base/pure/assert.ts';
+import { Lifetime } from '../../common/lifetime.ts';
 import { Application } from '../application.ts';
 import type { Cluster } from '../cluster.ts';
 import { drawQuiet, voters } from '../draw-plan.ts';
+import { intercept } from '../intercept.ts';
 import type { Machine, Running } from '../machine.ts';
 import type { Story } from '../story.ts';
 import { DiskClients, isReady } from './clients.ts';
@@ -20,6 +22,9 @@ const HAND_OVER_MS = { hang: 5000, crawl: 15_000 } as const;
 const AFTERWARDS_MS = 25_000;
 const CALM_TROUBLE_MS = 15_000;
 const RETURN_MS = 15_000;
+
+/** Only a sync on a crawling disk takes so long. */
+const BLOCKED_MS_MAX = 150;
 
 /** With this factor, the mean of a sync is 700 ms. */
 export const CRAWL_FACTOR = 1400;
@@ -135,8 +140,17 @@ async function expectCalm(clients: DiskClients, trouble: DiskTrouble): Promise<v
   await changing;
 }
 
-/** Makes every node create, copy and delete files. On slow disks, these requests may time out. */
+/**
+ * Makes every node create, copy and delete files. On slow disks, these requests may time out, but
+ * no node may wait for its disk on the main thread.
+ */
 async function changeDatabases(cluster: Cluster): Promise<void> {
+  using _watch = intercept(Lifetime.prototype, 'block', (block) => {
+    return function (this: Lifetime, forMs): void {
+      if (forMs > BLOCKED_MS_MAX) cluster.world.violate('disks', `a node blocks for ${forMs} ms`);
+      block.call(this, forMs);
+    };
+  });
   const draw = cluster.world.drawFor('operator');
   const ask = (what: string, run: (running: Running) => Promise<unknown>): Promise<unknown> =>
     cluster.ask(cluster.any(draw), { client: 'operator', what, run });
