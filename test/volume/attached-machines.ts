@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 
-import { until } from '../cluster/nodes.ts';
+import { poll } from '../cluster/poll.ts';
 import { Program } from '../cluster/program.ts';
 import type { Machines } from '../cluster/run/machines.ts';
 
@@ -23,7 +23,7 @@ export async function createVolumes(
 /** Waits until a machine's node has caught up with its cluster. */
 export async function untilReady(machines: Machines, at: number): Promise<void> {
   const url = `${machines.url(at)}/readyz`;
-  await until('a ready node', async () => (await fetch(url).catch(() => null))?.ok || null);
+  await poll('a ready node', async () => (await fetch(url).catch(() => null))?.ok || null);
 }
 
 /** Starts `quorlite volume` with `words` on a machine. */

@@ -5,6 +5,7 @@ import { promisify } from 'node:util';
 import { ROOT } from '../../scripts/root.ts';
 import type { Problem } from '../../src/base/pure/problems/problem.ts';
 import { until } from '../cluster/nodes.ts';
+import { poll } from '../cluster/poll.ts';
 import { MAIN, type Program } from '../cluster/program.ts';
 import type { Machines } from '../cluster/run/machines.ts';
 import { isolatedTest, run } from '../fault/isolated.ts';
@@ -43,6 +44,15 @@ export function processTests(
     };
     isolatedTest({ file, name, own: 'processes', needs: `${MOUNTS}; ${needs}`, scenario });
   };
+}
+
+/** Runs one of several cases that share their nodes. Its failure names the case. */
+export async function step(name: string, scenario: () => Promise<void>): Promise<void> {
+  try {
+    await scenario();
+  } catch (cause) {
+    throw new Error(`This case has failed: ${name}`, { cause });
+  }
 }
 
 /** Runs a shell script in a directory, and returns its output without the last line break. */
@@ -85,7 +95,7 @@ export async function listed(machines: Machines, kind: string, count = 1): Promi
     const found = all.filter((one) => one.kind === kind);
     return found.length === count ? found : null;
   };
-  return await until(`${count} of ${kind}`, look, 90_000).catch((cause: unknown) => {
+  return await poll(`${count} of ${kind}`, look, 90_000).catch((cause: unknown) => {
     throw new Error(`The node lists: ${JSON.stringify(all)}`, { cause });
   });
 }
@@ -101,7 +111,7 @@ export function describe(directory: string): Promise<string> {
 
 /** Waits until a shell script succeeds. */
 export function holds(directory: string, condition: string): Promise<unknown> {
-  return until(condition, () => sh(directory, condition).catch(() => null));
+  return poll(condition, () => sh(directory, condition).catch(() => null));
 }
 
 /** Kills the children of a node whose command lines match. */
