@@ -6,10 +6,12 @@ import { setTimeout as delay } from 'node:timers/promises';
 
 import { checkout } from '../../scripts/release/checkout.ts';
 import { until } from '../cluster/nodes.ts';
+import { poll } from '../cluster/poll.ts';
 import { Machines } from '../cluster/run/machines.ts';
 import { releaseOf } from '../releases/releases.ts';
 import { createVolumes, untilReady, volumeCommand } from './attached-machines.ts';
-import { IDLE, logs, nextStart, processTests, sh, VOLUME } from './volume-test.ts';
+import { runHere } from './commands.ts';
+import { IDLE, logs, nextStart, processTests, sh, step, VOLUME } from './volume-test.ts';
 
 const test = processTests(import.meta.filename, 'python3 -V');
 
@@ -22,8 +24,8 @@ function python(machines: Machines, volume: string, action: string): Promise<str
 }
 
 async function order(machines: Machines, line: string, at = 0): Promise<string> {
-  await using program = volumeCommand(machines, 0, [...line.split(' '), '--url', machines.url(at)]);
-  const { code, stdout, stderr } = await program.ended();
+  const words = ['volume', ...line.split(' '), '--url', machines.url(at)];
+  const { code, stdout, stderr } = await runHere(words);
   assert.equal(code, 0, stderr);
   return stdout + stderr;
 }
@@ -38,24 +40,6 @@ test('each sync that the kernel passes on waits for all earlier commits', async 
   );
   assert.match(await order(machines, 'list'), /^data .* fsync/m);
   assert.match(await order(machines, 'status'), /^Durability: +fsync$/m);
-});
-
-test('the volumes of a mount can differ, and one becomes strict while it is mounted', async () => {
-  await using machines = await Machines.make(1);
-  machines.start(0, [], null);
-  await createVolumes(machines, ['slow']);
-  await order(machines, 'create fast --durability fsync');
-  const words = ['mount', '--volume=fast', '--volume=slow', '--', ...IDLE];
-  await using mount = volumeCommand(machines, 0, words);
-  await mount.prints(/started/);
-  const waitsOf = async (volume: string) => Number(await python(machines, volume, 'changes'));
-  assert.equal(await waitsOf('slow'), 200);
-  assert.ok((await waitsOf('fast')) < 10);
-
-  assert.doesNotMatch(await order(machines, 'set fast --durability strict'), /next mount/);
-  assert.equal(await waitsOf('fast'), 200);
-  assert.match(await order(machines, 'set slow --durability fsync'), /next mount/);
-  assert.equal(await waitsOf('slow'), 200);
 });
 
 test('the setting is refused until the last node of 0.7 is upgraded', async () => {
@@ -131,25 +115,56 @@ for name in range(200):
 assert ctypes.CDLL(None).umount2(b'a', flags) == 0
 signal.pause()`;
 
-test('an umount kills the users, and loses nothing on any volume of the mount', async () => {
+test('one node mounts pairs of volumes', async () => {
   await using machines = await Machines.make(1);
   const node = machines.start(0, [], null);
-  await createVolumes(machines, ['a', 'b'], { durability: 'fsync' });
-  const mount = ['mount', '--volume=a', '--volume=b', '--wait', '--'];
-  for (const [flags, expected] of [
-    ['0', '400\n'],
-    ['2', '806\n'],
-  ] as const) {
-    await using writer = volumeCommand(machines, 0, [...mount, 'python3', '-c', UNMOUNT, flags]);
-    const { code, stderr } = await writer.ended();
-    assert.match(stderr, /a was unmounted/);
-    assert.equal(code, 75);
-    const count = 'cat a/* b/* | tr -cd a-z | wc -c';
-    await using reader = volumeCommand(machines, 0, [...mount, 'sh', '-c', count]);
-    const read = await reader.ended();
-    assert.equal(read.stdout, expected, read.stderr);
-  }
-  assert.doesNotMatch(node.stderr, /may be lost/);
+
+  await step(
+    'an umount kills the users, and loses nothing on any volume of the mount',
+    async () => {
+      await createVolumes(machines, ['a', 'b'], { durability: 'fsync' });
+      const mount = ['mount', '--volume=a', '--volume=b', '--wait', '--'];
+      for (const [flags, expected] of [
+        ['0', '400\n'],
+        ['2', '806\n'],
+      ] as const) {
+        await using writer = volumeCommand(machines, 0, [
+          ...mount,
+          'python3',
+          '-c',
+          UNMOUNT,
+          flags,
+        ]);
+        const { code, stderr } = await writer.ended();
+        assert.match(stderr, /a was unmounted/);
+        assert.equal(code, 75);
+        const count = 'cat a/* b/* | tr -cd a-z | wc -c';
+        await using reader = volumeCommand(machines, 0, [...mount, 'sh', '-c', count]);
+        const read = await reader.ended();
+        assert.equal(read.stdout, expected, read.stderr);
+      }
+      assert.doesNotMatch(node.stderr, /may be lost/);
+    },
+  );
+
+  await step(
+    'the volumes of a mount can differ, and one becomes strict while it is mounted',
+    async () => {
+      await createVolumes(machines, ['slow']);
+      await order(machines, 'create fast --durability fsync');
+      const words = ['mount', '--volume=fast', '--volume=slow', '--', ...IDLE];
+      await using mount = volumeCommand(machines, 0, words);
+      await mount.prints(/started/);
+      const waitsOf = async (volume: string) => Number(await python(machines, volume, 'changes'));
+      assert.equal(await waitsOf('slow'), 200);
+      assert.ok((await waitsOf('fast')) < 10);
+
+      assert.doesNotMatch(await order(machines, 'set fast --durability strict'), /next mount/);
+      assert.equal(await waitsOf('fast'), 200);
+      assert.match(await order(machines, 'set slow --durability fsync'), /next mount/);
+      assert.equal(await waitsOf('slow'), 200);
+    },
+  );
 });
 
 test('run loses nothing if it stops right after an umount', async () => {
@@ -178,7 +193,7 @@ test('a holder that is cut off with unsaved changes stores a loss, which outlast
   await machines.kill(0);
   for (const at of [0, 1]) machines.start(at, [], null);
   await untilReady(machines, 1);
-  const status = await until('the loss', async () => {
+  const status = await poll('the loss', async () => {
     const text = await (await fetch(`${machines.url(1)}/status`)).text();
     return text.includes('busy may have lost') ? text : null;
   });

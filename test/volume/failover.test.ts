@@ -4,10 +4,12 @@ import assert from 'node:assert/strict';
 import { existsSync, readdirSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 
-import { until } from '../cluster/nodes.ts';
+import { poll } from '../cluster/poll.ts';
 import { runProgram } from '../cluster/program.ts';
 import { Machines } from '../cluster/run/machines.ts';
-import { describe, IDLE, logs, nextStart, sh, VOLUME, volumeTests } from './volume-test.ts';
+import { untilReady } from './attached-machines.ts';
+import { runHere } from './commands.ts';
+import { describe, IDLE, logs, nextStart, sh, step, VOLUME, volumeTests } from './volume-test.ts';
 
 const test = volumeTests(import.meta.filename, 'sqlite3 -version; python3 -V');
 
@@ -45,9 +47,9 @@ for mode in ['wal', 'delete', 'persist']:
         time.sleep(round / 300)
         os.kill(workers[0], signal.SIGKILL); os.waitpid(workers.pop(0), 0)`;
 
-async function threeMachines(flags: readonly string[], command = IDLE) {
+async function threeMachines(flags: readonly string[]) {
   const machines = await Machines.make(3);
-  for (const at of [0, 1, 2]) machines.start(at, flags, command);
+  for (const at of [0, 1, 2]) machines.start(at, flags, IDLE);
   return machines;
 }
 
@@ -60,7 +62,7 @@ async function checkOpenLog(machines: Machines, at: number): Promise<void> {
       db: 'quorlite-volume-other',
       q: 'SELECT CAST(data AS TEXT) FROM block',
     });
-    await until(line, async () => {
+    await poll(line, async () => {
       const response = await fetch(`${machines.url(at)}/db/query?${query.toString()}`);
       return (await response.text()).includes(line) || null;
     });
@@ -101,97 +103,102 @@ test('files of all kinds survive their machine, and are exported as they are', a
   await logs(machines.start(first, flags, IDLE), /data\/stray.*not mounted/);
 });
 
-test('SQLite files are databases, with all commits of several processes', async () => {
+test('three machines under load, and through two failovers', async () => {
   await using machines = await threeMachines(VOLUME);
   const first = await nextStart(machines);
-  const acknowledged = (
-    await sh(machines.path(first, 'data'), `python3 - <<'END'${WORKERS}\nEND`)
-  ).split('\n');
-  assert.doesNotMatch(machines.programs[first]?.stderr ?? '', /as bytes|a bug/);
-  await machines.kill(first);
-  const second = await nextStart(machines);
-  await using db = machines.client(3 - first - second);
-  const found = new Set<string>();
-  for (const name of ['wal', 'delete', 'persist']) {
-    const text = await sh(
-      machines.path(second, 'data'),
-      `sqlite3 ${name}.db 'PRAGMA integrity_check; SELECT k FROM t'`,
-    );
-    const keys = (await db.database(name).query<{ k: string }>('SELECT k FROM t')).map(
-      ({ k }) => k,
-    );
-    assert.deepEqual(text.split('\n'), ['ok', ...keys]);
-    for (const key of keys) found.add(key);
-  }
-  assert.ok(acknowledged.length >= 24);
-  assert.deepEqual(
-    acknowledged.filter((key) => !found.has(key)),
-    [],
-  );
-  assert.equal(
-    await sh(machines.path(second, 'data'), "sqlite3 wal.db 'PRAGMA journal_mode'"),
-    'wal',
-  );
-});
+  let active = first;
 
-test('an export under load has the files and the rows of one moment', async () => {
-  await using machines = await threeMachines(VOLUME);
-  const active = await nextStart(machines);
-  const folder = machines.path(active, 'data');
-  await sh(folder, "touch 0; sqlite3 a.db 'CREATE TABLE t AS SELECT 0 AS n'");
-  const loop = `for ((n = 1; ; n++)); do
+  await step('an export under load has the files and the rows of one moment', async () => {
+    const folder = machines.path(active, 'data');
+    await sh(folder, "touch 0; sqlite3 a.db 'CREATE TABLE t AS SELECT 0 AS n'");
+    const loop = `for ((n = 1; ; n++)); do
     test ! -e ../stop || break; echo > $n; sqlite3 a.db "UPDATE t SET n = $n"; rm $((n - 1)); done`;
-  const writing = sh(folder, loop);
-  for (const at of [0, 1, 2]) {
-    const { code, stderr } = await runProgram([
-      'volume',
-      'export',
-      '--url',
-      machines.url(at),
-      machines.path(at, 'out'),
-    ]);
-    assert.equal(code, 0, stderr);
-    assert.ok(
-      existsSync(
-        machines.path(
-          at,
-          'out',
-          await sh(machines.path(at, 'out'), "sqlite3 a.db 'SELECT n FROM t'"),
+    const writing = sh(folder, loop);
+    for (const at of [0, 1, 2]) {
+      const { code, stderr } = await runHere([
+        'volume',
+        'export',
+        '--url',
+        machines.url(at),
+        machines.path(at, 'out'),
+      ]);
+      assert.equal(code, 0, stderr);
+      assert.ok(
+        existsSync(
+          machines.path(
+            at,
+            'out',
+            await sh(machines.path(at, 'out'), "sqlite3 a.db 'SELECT n FROM t'"),
+          ),
         ),
-      ),
+      );
+    }
+    await sh(machines.path(active), 'touch stop');
+    await writing;
+  });
+
+  await step('SQLite files are databases, with all commits of several processes', async () => {
+    const acknowledged = (
+      await sh(machines.path(first, 'data'), `python3 - <<'END'${WORKERS}\nEND`)
+    ).split('\n');
+    assert.doesNotMatch(machines.programs[first]?.stderr ?? '', /as bytes|a bug/);
+    await machines.kill(first);
+    const second = await nextStart(machines);
+    active = second;
+    await using db = machines.client(3 - first - second);
+    const found = new Set<string>();
+    for (const name of ['wal', 'delete', 'persist']) {
+      const text = await sh(
+        machines.path(second, 'data'),
+        `sqlite3 ${name}.db 'PRAGMA integrity_check; SELECT k FROM t'`,
+      );
+      const keys = (await db.database(name).query<{ k: string }>('SELECT k FROM t')).map(
+        ({ k }) => k,
+      );
+      assert.deepEqual(text.split('\n'), ['ok', ...keys]);
+      for (const key of keys) found.add(key);
+    }
+    assert.ok(acknowledged.length >= 24);
+    assert.deepEqual(
+      acknowledged.filter((key) => !found.has(key)),
+      [],
     );
-  }
-  await sh(machines.path(active), 'touch stop');
-  await writing;
+    assert.equal(
+      await sh(machines.path(second, 'data'), "sqlite3 wal.db 'PRAGMA journal_mode'"),
+      'wal',
+    );
+  });
+
+  machines.start(first, VOLUME, IDLE);
+  await untilReady(machines, first);
+
+  await step('a deposed copy changes nothing', async () => {
+    await sh(machines.path(active, 'data'), 'echo first > f');
+    machines.programs[active]?.signal('SIGSTOP');
+    const late = assert.rejects(sh(machines.path(active, 'data'), 'rm f'));
+    const second = await nextStart(machines);
+    machines.programs[active]?.signal('SIGCONT');
+    await late;
+    await machines.kill(second);
+    assert.equal(await sh(machines.path(await nextStart(machines), 'data'), 'cat f'), 'first');
+  });
 });
 
 test('without a majority a call waits, until its command is killed', async () => {
   const script =
     'echo started; until rm go 2>/dev/null; do sleep 0.05; done; mkdir data/d; echo ' +
     'returned; sleep 600';
-  await using machines = await threeMachines([...VOLUME, '--cut-off', '1s'], ['sh', '-c', script]);
+  await using machines = await Machines.make(2);
+  for (const at of [0, 1]) machines.start(at, [...VOLUME, '--cut-off', '1s'], ['sh', '-c', script]);
   const active = await nextStart(machines);
-  const others = machines.programs.filter((_, at) => at !== active);
-  for (const other of others) other?.signal('SIGSTOP');
+  const other = machines.programs[1 - active];
+  other?.signal('SIGSTOP');
   await sh(machines.path(active), 'touch go');
   await logs(machines.programs[active], /lost the majority/);
   const isUnmounted = async () =>
     !(await sh('/', 'cat /proc/mounts')).includes(`${machines.path(active, 'data')} fuse`);
-  await until('the end of the mount', async () => (await isUnmounted()) || null);
+  await poll('the end of the mount', async () => (await isUnmounted()) || null);
   assert.doesNotMatch(machines.programs[active]?.stdout ?? '', /returned/);
-  for (const other of others) other?.signal('SIGCONT');
+  other?.signal('SIGCONT');
   await nextStart(machines);
-});
-
-test('a deposed copy changes nothing', async () => {
-  await using machines = await threeMachines(VOLUME);
-  const first = await nextStart(machines);
-  await sh(machines.path(first, 'data'), 'echo first > f');
-  machines.programs[first]?.signal('SIGSTOP');
-  const late = assert.rejects(sh(machines.path(first, 'data'), 'rm f'));
-  const second = await nextStart(machines);
-  machines.programs[first]?.signal('SIGCONT');
-  await late;
-  await machines.kill(second);
-  assert.equal(await sh(machines.path(await nextStart(machines), 'data'), 'cat f'), 'first');
 });

@@ -5,11 +5,11 @@ import { execFile } from 'node:child_process';
 import { statfsSync } from 'node:fs';
 import { promisify } from 'node:util';
 
-import { run } from '../../src/cli/run.ts';
-import { until } from '../cluster/nodes.ts';
-import { Program } from '../cluster/program.ts';
+import { poll } from '../cluster/poll.ts';
 import { Machines } from '../cluster/run/machines.ts';
+import { repetitions } from '../soak.ts';
 import { createVolumes } from './attached-machines.ts';
+import { says } from './commands.ts';
 import { processTests, sh } from './volume-test.ts';
 
 const test = processTests(import.meta.filename, 'sqlite3 -version; mkfs.ext4 -V; losetup -f');
@@ -21,27 +21,25 @@ const DISK = `truncate -s 8G image; mkfs.ext4 -qm0 -E lazy_itable_init,lazy_jour
 /** kubelet evicts pods below this. */
 const EVICTION_PERCENT = 15;
 
+/** Ten forks that left their files behind would fill the 1 % of the disk that is above the line. */
+const BACKUPS = repetitions({ usual: 10, soak: 50 });
+const UPLOAD_MIB = repetitions({ usual: 5, soak: 1 });
+
+/** The history of so many uploads would fill the 3 % of the disk that are above kubelet's limit. */
+const UPLOADS_MIN = 250 / UPLOAD_MIB;
+
 const FILES = `head -c 6M /dev/urandom > large; ln large link; mkdir sub; echo 1 > sub/small
   sqlite3 old.db 'CREATE TABLE t AS SELECT randomblob(3e6)'
   sqlite3 app.db 'PRAGMA journal_mode = WAL; CREATE TABLE t (a)'`;
 
 /** It never closes its database, so each fork has a WAL. */
-const WRITER = `while [ ! -e ../stop ]; do
+const WRITER = `until (( n++ >= ${UPLOADS_MIN} )) && [ -e ../stop ]; do
     echo 'REPLACE INTO t (rowid, a) VALUES (1, randomblob(2e5));'
-    head -c 1M /dev/urandom > upload; sleep 0.5
+    head -c ${UPLOAD_MIB}M /dev/urandom > upload; sleep 0.5
   done | sqlite3 -bail app.db`;
 
 const BACKUP = `cd backup; tar c . | wc -c; sqlite3 app.db '.backup ../copy.db'
   sqlite3 old.db 'PRAGMA integrity_check'`;
-
-/** Runs `quorlite`, and checks its exit code and output, as `0: text`. */
-async function says(machines: Machines, words: string, expected = /^0: /): Promise<void> {
-  const env = { ...process.env, QUORLITE_URL: machines.url(0) };
-  await using program = new Program(words.split(' '), '', { cwd: machines.path(0), env });
-  const { code, stdout, stderr } = await program.ended();
-  const said = `${code}: ${stdout}${stderr}`;
-  assert.match(said, expected, `${words}\n${said}\n${machines.programs[0]?.stderr}`);
-}
 
 async function post(machines: Machines, action: string, request: object): Promise<string> {
   const body = JSON.stringify(request);
@@ -74,15 +72,13 @@ async function start(machines: Machines, ...flags: string[]): Promise<string> {
   return home;
 }
 
-/** A process for each of these commands would take most of the test's time. */
 async function inVolume(machines: Machines, volume: string, script: string): Promise<void> {
-  const words = [machines.path(0, volume), '--data', machines.path(0, 'disk/node')];
-  assert.equal(await run(['volume', 'mount', volume, ...words]), 0);
+  await says(machines, `volume mount ${volume} ${volume} --data disk/node`);
   await sh(machines.path(0), script);
-  assert.equal(await run(['volume', 'unmount', ...words]), 0);
+  await says(machines, `volume unmount ${volume} --data disk/node`);
 }
 
-test('fifty backups by fork beside a busy volume stay above the limit of kubelet', async () => {
+test('backups by fork beside a busy volume stay above the limit of kubelet', async () => {
   await using machines = await Machines.make(1);
   const home = await start(machines);
   await post(machines, 'fork', { volume: 'shop', copy: 'empty' });
@@ -93,7 +89,7 @@ test('fifty backups by fork beside a busy volume stay above the limit of kubelet
   const writing = promisify(execFile)('bash', ['-ec', WRITER], { cwd: `${home}/shop` });
   let lowest = 100;
   using _watch = setInterval(() => (lowest = Math.min(lowest, percentFree(machines))), 20);
-  for (let round = 0; round < 50; round++) {
+  for (let round = 0; round < BACKUPS; round++) {
     await post(machines, 'fork', { volume: 'shop', copy: 'backup' });
     await inVolume(machines, 'backup', BACKUP);
     assert.match(await post(machines, 'drop', { volume: 'backup' }), /"id":null/);
@@ -108,7 +104,7 @@ test('an idle node gives way to another program, says so, and refuses nothing', 
   await using machines = await Machines.make(1);
   await start(machines, '--archive', `file://${machines.path(0, 'archive')}`);
   await fillTo(machines, 16.5);
-  await until('the line', () => percentFree(machines) >= 17 || null);
+  await poll('the line', () => percentFree(machines) >= 17 || null);
   await fillTo(machines, 10);
   await inVolume(machines, 'shop', `cd shop; ${FILES}`);
   await says(machines, 'volume fork shop copy');

@@ -4,9 +4,10 @@ import assert from 'node:assert/strict';
 import { statfsSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 
-import { until } from '../cluster/nodes.ts';
-import { runProgram } from '../cluster/program.ts';
+import { poll } from '../cluster/poll.ts';
 import { Machines } from '../cluster/run/machines.ts';
+import { repetitions } from '../soak.ts';
+import { runHere } from './commands.ts';
 import { IDLE, logs, nextStart, sh, VOLUME, volumeTests } from './volume-test.ts';
 
 const test = volumeTests(import.meta.filename, 'sqlite3 -version; fallocate --version');
@@ -14,6 +15,9 @@ const test = volumeTests(import.meta.filename, 'sqlite3 -version; fallocate --ve
 const MIB = 1_048_576;
 const NO_SPACE = /No space left/;
 const DATABASE = `sqlite3 app.db 'PRAGMA journal_mode = WAL; CREATE TABLE t AS SELECT 7 AS a'`;
+
+/** A volume refuses files when less than 128 MiB are free, so a test fills the difference. */
+const FREE_MIB = repetitions({ usual: 160, soak: 200 });
 
 /** Gives each node a file system of its own. Returns the active machine. */
 function start(machines: Machines, count: number, flags: readonly string[] = []): Promise<number> {
@@ -29,7 +33,7 @@ async function leaveFree(machines: Machines, at: number, mebibytes: number): Pro
   const { blocks, bavail, bsize } = statfsSync(machines.path(at, 'disk'));
   const bytes = (blocks - bavail) * bsize + mebibytes * MIB;
   await sh(machines.path(at), `mount -o remount,size=${bytes} disk`);
-  await until('the new size', async () => {
+  await poll('the new size', async () => {
     const free = await metricOf(machines, at, 'disk_free_bytes');
     return Math.abs(free / MIB - mebibytes) < 20 || null;
   });
@@ -52,7 +56,7 @@ test('deleting large files, small files or a database makes room on a full disk'
   await run(DATABASE);
   await sql(grow.repeat(10));
   assert.ok(Number(await run('df --output=used -m . | tail -1')) >= 19);
-  await leaveFree(machines, 0, 200);
+  await leaveFree(machines, 0, FREE_MIB);
 
   await assert.rejects(run('cat /dev/urandom > large'), NO_SPACE);
   await sql('DELETE FROM t WHERE a = 7');
@@ -88,9 +92,9 @@ test('rows are deleted from SQLite files that have filled the disk, and make roo
 test('files and volumes are deleted on a disk without a free byte', async () => {
   await using machines = await Machines.make(1);
   const run = shellOf(machines, await start(machines, 1));
-  const volume = (...words: string[]) => runProgram(['volume', ...words, '--url', machines.url(0)]);
+  const volume = (...words: string[]) => runHere(['volume', ...words, '--url', machines.url(0)]);
   const awaitLow = (value: number) =>
-    until('the disk', async () => (await metricOf(machines, 0, 'disk_low')) === value || null);
+    poll('the disk', async () => (await metricOf(machines, 0, 'disk_low')) === value || null);
   await run(`${DATABASE}; head -c 30M /dev/urandom | tee one > two`);
   await sh(machines.path(0), 'mkdir from; head -c 60M /dev/urandom > from/large');
   assert.equal((await volume('create', 'other', '--from', machines.path(0, 'from'))).code, 0);
@@ -123,7 +127,7 @@ test('sparse files, conversions and large commits get ENOSPC, and reads go on', 
     await assert.rejects(run(`sqlite3 ${file} 'UPDATE t SET a = randomblob(6e7)'`), /is full/);
 
   await leaveFree(machines, 0, 20);
-  await until('df', () => statfsSync(machines.path(0, 'data')).bavail === 0 || null);
+  await poll('df', () => statfsSync(machines.path(0, 'data')).bavail === 0 || null);
   for (const script of ['echo x >> b.db', 'mkdir new', 'chmod 600 sparse', 'mv sparse other'])
     await assert.rejects(run(script), NO_SPACE);
   assert.equal(await run("sqlite3 app.db 'SELECT a FROM t'"), '7');
@@ -146,7 +150,7 @@ test('the application leaves a full node, and gets ENOSPC if its majority is ful
   await assert.rejects(run('cat /dev/urandom > large'), NO_SPACE);
   await logs(machines.programs[second], /refuses writes/);
   const url = machines.url(second);
-  assert.match((await runProgram(['volume', 'status', '--url', url])).stdout, /Room: .* on m\d/);
+  assert.match((await runHere(['volume', 'status', '--url', url])).stdout, /Room: .* on m\d/);
   await run('rm large; head -c 4M /dev/urandom > again');
 });
 
@@ -157,7 +161,7 @@ test('new files take no room in the history, and deleted ones count in its limit
   const now = () => run('sleep 0.1; date -u +%FT%T.%3NZ; sleep 0.1');
   const listAt = async (at: string): Promise<string> => {
     const words = ['volume', 'export', '--url', machines.url(0), '--at', at];
-    const { code, stderr } = await runProgram([...words, machines.path(0, at)]);
+    const { code, stderr } = await runHere([...words, machines.path(0, at)]);
     assert.equal(code, 0, stderr);
     return await sh(machines.path(0, at), 'echo *');
   };
@@ -168,8 +172,8 @@ test('new files take no room in the history, and deleted ones count in its limit
   assert.equal(await historyMiB(), 0);
 
   await run('rm a');
-  await until('the count of a', async () => (await historyMiB()) === 10 || null);
+  await poll('the count of a', async () => (await historyMiB()) === 10 || null);
   await run('rm b');
   const blobsMiB = async () => parseInt(await sh(machines.path(0), 'du -sm disk/node/blobs'));
-  await until('the end of a', async () => (await blobsMiB()) <= 21 || null);
+  await poll('the end of a', async () => (await blobsMiB()) <= 21 || null);
 });
