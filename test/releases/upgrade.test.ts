@@ -8,12 +8,13 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 
 import { checkout, MissingCommitError } from '../../scripts/release/checkout.ts';
+import { ROOT } from '../../scripts/root.ts';
 import type * as client from '../../src/sdk/remote/index.ts';
 import { until } from '../cluster/nodes.ts';
-import { runProgram } from '../cluster/program.ts';
 import type { FaultCluster } from '../fault/cluster.ts';
 import { Load } from '../fault/load.ts';
 import { send } from '../fault/sql.ts';
+import { Project } from './project.ts';
 import { PREVIOUS } from './releases.ts';
 import {
   archiveIn,
@@ -32,7 +33,7 @@ const CHAIN = ['n1', 'n2', 'n3'];
 /** In this order, the chain first has an old head with a new member, and then the reverse. */
 const UPGRADE_ORDER = [1, 0, 2];
 /** The pause of a `Writer` while the test waits for something else. It saves CPU time. */
-const WRITER_PAUSE_MS = 20;
+const WRITER_PAUSE_MS = 100;
 const TABLE = 'CREATE TABLE item (n INTEGER)';
 
 test(`a cluster of ${PREVIOUS.version} is upgraded one node at a time, under load`, async (t) => {
@@ -88,13 +89,12 @@ test(`a cluster of ${PREVIOUS.version} is upgraded one node at a time, under loa
   const counts = [];
   for (const writer of writers) counts.push(await writer.verify());
   await consumer.verify(counts[WRITTEN.indexOf('streamed')] ?? 0);
-  await checkPast(cluster, db, times);
+  await using commands = new Project(ROOT);
+  await checkPast(cluster, { db, commands }, times);
   await db.databases.rename('idle', 'renamed');
   assert.deepEqual(await numbersIn(db.database('renamed')), [0, 1, 2]);
-  for (const name of ['main', 'renamed', ...WRITTEN]) {
-    const verified = await runProgram(['verify', cluster.urls.join(), '--full', '--db', name]);
-    assert.equal(verified.code, 0, `${name}: ${verified.stdout}${verified.stderr}`);
-  }
+  for (const name of ['main', 'renamed', ...WRITTEN])
+    await commands.call(['verify', cluster.urls.join(), '--full', '--db', name]);
   assert.deepEqual(
     cluster.exits.map(({ code }) => code),
     [0, 0, 0],
@@ -107,7 +107,7 @@ test(`a cluster of ${PREVIOUS.version} is upgraded one node at a time, under loa
 /** Asserts that the history and the archive, from both versions, have `idle` at each time. */
 async function checkPast(
   { directory }: FaultCluster,
-  db: client.Quorlite,
+  { db, commands }: { db: client.Quorlite; commands: Project },
   times: readonly string[],
 ): Promise<void> {
   const archive = archiveIn(directory);
@@ -116,13 +116,12 @@ async function checkPast(
     assert.deepEqual(await numbersIn(db.database(`idle-${step}`)), range(step + 1));
   }
   await until('the archive to have the last fork', async () => {
-    const { code, stdout } = await runProgram(['archive', 'verify', archive]);
-    return (code === 0 && stdout.includes(`idle-${times.length - 1}: ok`)) || null;
+    const verified = await commands.call(['archive', 'verify', archive]).catch(() => null);
+    return verified?.stdout.includes(`idle-${times.length - 1}: ok`) || null;
   });
   for (const [step, at] of times.entries()) {
     const file = join(directory, `idle-${step}.db`);
-    const ended = await runProgram(['restore', file, '--from', archive, '--db=idle', `--at=${at}`]);
-    assert.equal(ended.code, 0, ended.stderr);
+    await commands.call(['restore', file, '--from', archive, '--db=idle', `--at=${at}`]);
     using restored = new DatabaseSync(file);
     const rows = restored.prepare('SELECT n FROM item ORDER BY rowid').all();
     assert.deepEqual(
@@ -181,6 +180,7 @@ class Writer implements AsyncDisposable {
   readonly #db: client.Quorlite;
   readonly #running: Promise<void>;
   #count = 0;
+  #wanted = 0;
   #isStopped = false;
   #failure: unknown = null;
 
@@ -191,10 +191,10 @@ class Writer implements AsyncDisposable {
 
   /** Waits for `count` more writes. */
   async writes(count: number): Promise<void> {
-    const wanted = this.#count + count;
+    this.#wanted = this.#count + count;
     const isDone = (): true | null => {
       assert.ifError(this.#failure);
-      return this.#count >= wanted || null;
+      return this.#count >= this.#wanted || null;
     };
     await until('more writes', isDone, 2 * TIMEOUT_MS);
   }
@@ -217,7 +217,7 @@ class Writer implements AsyncDisposable {
       await this.#db.execute`INSERT INTO item VALUES (${this.#count})`;
       const newest = await this.#db.get`SELECT n FROM item ORDER BY rowid DESC LIMIT 1`;
       assert.deepEqual(newest, { n: this.#count });
-      await pause(WRITER_PAUSE_MS);
+      if (this.#count >= this.#wanted) await pause(WRITER_PAUSE_MS);
     }
   }
 }
