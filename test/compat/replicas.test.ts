@@ -7,14 +7,21 @@ import { cpSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { after, before, test } from 'node:test';
+import { setTimeout as pause } from 'node:timers/promises';
 
 import { connect, type Quorlite } from '../../src/sdk/remote/index.ts';
 import { until } from '../cluster/nodes.ts';
 import { FaultCluster } from '../fault/cluster.ts';
+import { repetitions } from '../soak.ts';
 import { skip } from './clients.ts';
 import { fill, KINDS, type Replica, SUMMARY, syncClients, TABLE } from './sync-clients.ts';
 
 type Kind = (typeof KINDS)[number];
+
+const KILLS = repetitions({ usual: 1, soak: 2 });
+
+/** The pause between writes while no replica syncs. */
+const BACKGROUND_PAUSE_MS = repetitions({ usual: 50, soak: 0 });
 
 let cluster: FaultCluster;
 let root: Quorlite;
@@ -81,7 +88,7 @@ for (const kind of KINDS) {
 
 test('replicas have a committed, current state while leaders are killed', { skip }, async () => {
   await root.execute(`${TABLE}; ${fill(1000)}; CREATE TABLE s AS SELECT 0 AS n`);
-  const writer = { acknowledged: 0, isOn: true };
+  const writer = { acknowledged: 0, isOn: true, isWatched: false };
   const writing = (async (): Promise<void> => {
     while (writer.isOn) {
       // Each transaction adds one row, and changes two others that are far apart.
@@ -91,10 +98,12 @@ test('replicas have a committed, current state while leaders are killed', { skip
         'UPDATE t SET v = (SELECT n FROM s) WHERE id IN (1, 900)',
       ]);
       writer.acknowledged++;
+      if (!writer.isWatched) await pause(BACKGROUND_PAUSE_MS);
     }
   })();
   const newest = { turso: 0, libsql: 0 };
   const visit = async (at: number): Promise<void> => {
+    writer.isWatched = true;
     for (const kind of KINDS) {
       const replica = await open(kind, 'failover', cluster.url(at));
       await root.execute('UPDATE s SET n = n');
@@ -107,10 +116,11 @@ test('replicas have a committed, current state while leaders are killed', { skip
       newest[kind] = Number(n);
       await replica.close();
     }
+    writer.isWatched = false;
   };
   try {
     await visit(0);
-    for (let kills = 0; kills < 2; kills++) {
+    for (let kills = 0; kills < KILLS; kills++) {
       const { at } = await cluster.leader();
       await cluster.kill(at);
       for (const other of cluster.others(at)) await visit(other);

@@ -6,11 +6,12 @@ import { test } from 'node:test';
 
 import { connect } from '../../src/sdk/remote/index.ts';
 import { until } from '../cluster/nodes.ts';
+import { repetitions } from '../soak.ts';
 import { FaultCluster } from './cluster.ts';
 
 /** The number of transactions. A run with `TRANSACTIONS=100000` takes a few minutes. */
-const TRANSACTIONS = Number(process.env['TRANSACTIONS'] ?? 2000);
-const KILLS = TRANSACTIONS >= 100_000 ? 10 : 3;
+const TRANSACTIONS = Number(process.env['TRANSACTIONS'] ?? repetitions({ usual: 480, soak: 2000 }));
+const KILLS = TRANSACTIONS >= 100_000 ? 10 : repetitions({ usual: 1, soak: 3 });
 const CLIENTS = 16;
 
 type Row = Readonly<Record<string, SQLInputValue>>;

@@ -1,5 +1,5 @@
 // node --import ./test/relay/preload.ts FILE: runs a suite on clusters of four nodes, of which the
-// first has no copy of any database. `suites.test.ts` lists the suites that can run that way.
+// first has no copy of any database. The folder `suites` lists those that run that way.
 
 import { EventEmitter, once } from 'node:events';
 import { dirname, join } from 'node:path';
@@ -10,9 +10,16 @@ import type { NodeSpec } from '../../src/cli/processes.ts';
 import { TestCluster, until } from '../cluster/nodes.ts';
 import { FaultCluster, stableSpecs } from '../fault/cluster.ts';
 import { LibraryCluster } from '../library/nodes.ts';
-import { NODES, READY, redirectNodes, RELAYED } from './redirect.ts';
+import { NODES, redirectNodes } from './redirect.ts';
+import { READY, RELAYED } from './signs.ts';
 
-const PREFIX = ['env', `NODE_OPTIONS=--import=${new URL('preload-node.ts', import.meta.url).href}`];
+/** A node's process runs the source modules that `redirect.ts` changes. Its threads need not. */
+const PROGRAM = join(import.meta.dirname, '../../src/cli/main.ts');
+const PREFIX = [
+  'env',
+  `QUORLITE_TEST_BUILT=${process.env['QUORLITE_TEST_BUILT'] ?? ''}`,
+  `NODE_OPTIONS=--import=${new URL('preload-node.ts', import.meta.url).href}`,
+];
 
 const said = new EventEmitter();
 redirectNodes((line) => said.emit(line));
@@ -58,5 +65,5 @@ async function withFourth(specs: readonly NodeSpec[]): Promise<readonly NodeSpec
   const [http = '', peer = ''] = (await findFreePorts(2)).map((port) => `127.0.0.1:${port}`);
   const directory = join(dirname(first.directory), 'n4');
   const fourth = { ...first, id: 'n4', directory, http, peer, args: first.args.slice(2) };
-  return [...specs, fourth].map((spec) => ({ ...spec, prefix: PREFIX }));
+  return [...specs, fourth].map((spec) => ({ ...spec, program: PROGRAM, prefix: PREFIX }));
 }

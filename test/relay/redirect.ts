@@ -10,16 +10,13 @@ import { NodeDatabases } from '../../src/cluster/databases/databases.ts';
 import { RelayLink } from '../../src/database/relay/link.ts';
 import type { Database } from '../../src/database/requests/database.ts';
 import { until } from '../cluster/nodes.ts';
+import { READY, RELAYED } from './signs.ts';
 
 /** The database that answers to the name `main`. */
 export const STAND_IN = 'stand-in';
 
 /** How many nodes a cluster needs, so that one has no copy. */
 export const NODES = 4;
-
-/** A node prints this when the stand-in is ready, and when it first relays a client's request. */
-export const READY = 'The stand-in is ready';
-export const RELAYED = 'A request was relayed';
 
 const TIMEOUT_MS = 30_000;
 const CLIENT_ERRANDS = ['execute', 'query', 'changes', 'pull', 'backup'];

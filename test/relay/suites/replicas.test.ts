@@ -1,0 +1,5 @@
+// Tier: long
+
+import { testRelayed } from './relayed-suite.ts';
+
+testRelayed('cluster/replicas');
