@@ -135,6 +135,14 @@ export const RECOVERY_BUGS: Readonly<Record<string, Bug>> = {
     story: 'recovery/late-stamp/failover',
     edits: [['node/recovery/volume-search.ts', 'line.stampOf(state.lastCommit) ?? ', '']],
   },
+  'recovery: a node that is only behind is asked about two pasts': {
+    story: 'recovery/cases/one-past',
+    edits: [['node/recovery/pasts.ts', "if (passesEnd === true) return 'one';", '']],
+  },
+  'recovery: each drop that the archive lacks is asked about': {
+    story: 'recovery/cases/one-past',
+    edits: [['cluster/archive/newer.ts', 'id > survived.newestId || !hasState(id, end)', 'true']],
+  },
   'recovery: a lost restore can be undone': {
     story: 'recovery/cases/abandoned-restore',
     edits: [['volume/past/restore-plan.ts', 'lost !== undefined', 'false']],

@@ -25,6 +25,7 @@ export const RECOVERY_CASES: Record<string, [(era: Era) => Promise<void>, ...Par
   'split-restore': [splitRestore],
   'kept-file': [missKeptFile, ARCHIVED],
   'abandoned-restore': [abandonRestore],
+  'one-past': [partWays, ARCHIVED],
 };
 
 const ROUNDS = Array.from({ length: 4 }, () => [commit('b.db'), upload('large')]).flat();
@@ -118,6 +119,22 @@ async function abandonRestore(era: Era): Promise<void> {
   using _catalog = stopCatalogAt(era.scene, era.survivor, "phase = 'ending'");
   await restoreUpload(era);
   era.starve(CLUSTER_GROUP);
+}
+
+/** The archive is ahead with one database, and the survivor has dropped another. */
+async function partWays(era: Era): Promise<void> {
+  const { scene, subjects } = era;
+  for (const database of ['orders', 'stock']) {
+    await subjects.makeDatabase(database, database);
+    await subjects.changeDatabase(database, 'write');
+  }
+  await scene.world.sleep(3000);
+  await subjects.changeDatabase('orders', 'write');
+  await era.settle();
+  era.starve(...era.groupsOf('orders'));
+  await subjects.changeDatabase('orders', 'write');
+  await era.stopArchive();
+  await subjects.changeDatabase('stock', 'drop');
 }
 
 async function restoreUpload({ subjects }: Era): Promise<void> {

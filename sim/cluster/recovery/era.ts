@@ -9,6 +9,7 @@ import type { AttachScene } from '../attach/scene.ts';
 import { DATA, type Machine } from '../machine.ts';
 import { drawRoom, interruptStart, recover } from '../recover.ts';
 import { type RecoveryModel, type SubjectState, textOf } from './model.ts';
+import { QuestionJudge } from './questions.ts';
 import { starveWhile } from './starve.ts';
 import { isOf, readSubject, SUBJECTS, Subjects, VOLUMES } from './subjects.ts';
 
@@ -31,6 +32,7 @@ export class Era {
   /** The groups that were starved, and have not caught up since. */
   readonly #behind = new Set<GroupId>();
   readonly #historyCut = new CleanupStack();
+  readonly #questions: QuestionJudge;
 
   constructor(scene: AttachScene, model: RecoveryModel) {
     const [worker, survivor] = scene.draw.shuffle(scene.hosts) as [Machine, Machine];
@@ -38,6 +40,7 @@ export class Era {
     this.#worker = worker;
     this.survivor = survivor;
     this.subjects = new Subjects(scene, worker, model);
+    this.#questions = new QuestionJudge(scene, survivor);
   }
 
   get starved(): GroupId[] {
@@ -83,6 +86,7 @@ export class Era {
 
   /** Deletes the survivor's history of a group, as a lack of space does. */
   async prune(group: GroupId): Promise<void> {
+    this.#questions.pruned.add(group);
     const { history } = this.scene.partsOf(this.survivor).node;
     await this.survivor.ask(() => Promise.resolve(history.giveUp(group, 'the disk is full')));
     // A checkpoint of any group makes the deletion durable.
@@ -144,6 +148,7 @@ export class Era {
     const { model } = this.subjects;
     const room = drawRoom(world, survivor, world.drawFor(`room at ${world.now}`));
     await recover(cluster, survivor);
+    await this.#questions.judge();
     cluster.bucket.isReadOnly = false;
     await interruptStart(world, survivor);
     const hasEnded = (): boolean => ![...survivor.disk.files()].includes(recoveryPathIn(DATA));

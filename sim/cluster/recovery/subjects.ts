@@ -195,7 +195,10 @@ export class Subjects {
   }
 }
 
-/** Whether a name is the subject's. The past that a recovery has not chosen is no subject. */
+/**
+ * Whether a name is the subject's. The past that a recovery has not chosen is no subject, and
+ * `questions.ts` judges whether the recovery had a reason to keep one.
+ */
 export function isOf(subject: string, name: string): boolean {
   return name.startsWith(subject) && !name.includes('-other-past');
 }
