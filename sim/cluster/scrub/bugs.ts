@@ -36,6 +36,16 @@ export const SCRUB_BUGS: Readonly<Record<string, Bug>> = {
     story: 'scrub/read',
     edits: [['database/blobs/volume-blobs.ts', 'archive === null', 'true']],
   },
+  'scrub: a read succeeds although the archive is silent': {
+    story: 'scrub/read',
+    edits: [
+      ['database/blobs/volume-blobs.ts', 'missing === null ? null : shortfall', 'missing && null'],
+    ],
+  },
+  'scrub: an archive that has failed once is not opened again': {
+    story: 'scrub/read',
+    edits: [['cluster/archive/blobs/repair-source.ts', 'opened = null;\n      return', 'return']],
+  },
   'scrub: damaged history goes before its replacement has come': {
     story: 'scrub',
     edits: [

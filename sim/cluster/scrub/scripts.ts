@@ -80,16 +80,6 @@ export async function decayAlone(scene: ScrubScene): Promise<void> {
   await scene.expectEverything(first);
 }
 
-/** Without passes, a read gets from the archive what all nodes have lost. */
-export async function readFromArchive(scene: ScrubScene): Promise<void> {
-  const { blobs } = scene;
-  await blobs.run(upload('file'));
-  await blobs.pause(10_000);
-  for (const machine of blobs.cluster.members)
-    for (const path of scene.filesOf(machine, 'blobs')) scene.harm(machine, path);
-  await blobs.reread();
-}
-
 /** The last node with data meets damaged pages, in a read or in an entry that the witness has. */
 export async function resumeAfterRepair(scene: ScrubScene): Promise<void> {
   const { blobs } = scene;

@@ -7,6 +7,7 @@ import type { Plan } from '../plan.ts';
 import { CLIENT_STORIES } from '../stories/clients.ts';
 import { TEAM_STORIES } from '../stories/teams.ts';
 import { type PlanChanges, type Story, variant } from '../story.ts';
+import { readFromArchive } from './archive-reads.ts';
 import { ScrubScene } from './scene.ts';
 import {
   decay,
@@ -15,7 +16,6 @@ import {
   expectNoAlarm,
   leaveDuringPass,
   loseForGood,
-  readFromArchive,
   removeIntact,
   removeStopped,
   resumeAfterRepair,
@@ -30,7 +30,7 @@ export const SCRUB_STORIES: readonly Story[] = [
   { ...scripted('scrub', decay, (draw) => draw.pick([{}, WITNESSED])), weight: 15 },
   scripted('scrub/everywhere', decayEverywhere, WITNESSED),
   scripted('scrub/alone', decayAlone, ARCHIVED, { roles: voters(1), isScripted: true }),
-  scripted('scrub/read', readFromArchive, ARCHIVED, WITNESSED, NO_PASSES, { isScripted: true }),
+  scripted('scrub/read', readFromArchive, ARCHIVED, WITNESSED, NO_PASSES),
   scripted('scrub/resume', resumeAfterRepair, ARCHIVED, WITNESSED, NO_PASSES, { isScripted: true }),
   scripted('scrub/removal', removeIntact, WITNESSED, NO_PASSES),
   scripted('scrub/stopped', removeStopped, WITNESSED, NO_PASSES),
