@@ -90,6 +90,10 @@ export const SET_BACK_BUGS: Readonly<Record<string, Bug>> = {
       ],
     ],
   },
+  'set-back: clients may read a cluster before its restore': {
+    story: 'set-back/early-reads',
+    edits: [['node/assemble.ts', 'releases = archive?.mayRestore', 'releases = false']],
+  },
   'set-back: a restore forgets the version': {
     story: 'set-back/version',
     edits: [['cluster/archive/app-version.ts', 'appVersion === undefined', 'true']],

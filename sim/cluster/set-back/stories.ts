@@ -17,7 +17,7 @@ import type { Cluster } from '../cluster.ts';
 import { drawQuiet, voters } from '../draw-plan.ts';
 import { Faults } from '../faults.ts';
 import { intercept } from '../intercept.ts';
-import type { Machine } from '../machine.ts';
+import type { Machine, Running } from '../machine.ts';
 import type { Plan } from '../plan.ts';
 import { recover } from '../recover.ts';
 import { starve } from '../recovery/starve.ts';
@@ -31,6 +31,9 @@ type Script = (steps: ScriptSteps) => Promise<void>;
 
 /** How long a slow step of a node's start takes. */
 const SLOW_START_MS = 1500;
+
+/** Longer than the first writes of a node wait for the comparison with the archive. */
+const LATE_RESTORE_MS = 5000;
 
 /** Each kind of change that an archive keeps. `id` is new each time. */
 const CHANGES: Readonly<Record<string, (db: Quorlite, id: number) => Promise<unknown>>> = {
@@ -55,6 +58,7 @@ export const SET_BACK_STORIES: readonly Story[] = [
   storyOf('unreachable', voters(3), tellUnreachable),
   storyOf('sound', voters(3), tellSound),
   storyOf('lost-mark', voters(3), tellLostMark),
+  storyOf('early-reads', voters(1), tellEarlyReads),
   storyOf('version', voters(1), tellVersion),
 ];
 
@@ -249,6 +253,28 @@ async function tellLostMark(steps: ScriptSteps): Promise<void> {
   await change(steps, 'row', 11);
   await steps.pause(5000);
   await change(steps, 'row', 30);
+}
+
+/** A restore begins later than writes wait for the archive. No client may see the empty cluster. */
+async function tellEarlyReads({ cluster, world }: ScriptSteps): Promise<void> {
+  using _slow = intercept(ClusterRestore.prototype, 'run', (run) => {
+    return async function (this: ClusterRestore): Promise<void> {
+      await world.sleep(LATE_RESTORE_MS);
+      await run.call(this);
+    };
+  });
+  let isRestored = false;
+  const keepReading = async (machine: Machine): Promise<void> => {
+    const read = { client: 'script', what: 'read', run: ({ db }: Running) => idsIn(db) };
+    while (!isRestored) {
+      const answer = await cluster.ask(machine, read);
+      if (answer.kind === 'done' && !answer.value.includes(1))
+        world.violate('restored', 'a client has read the new cluster before its restore');
+      await world.sleep(50);
+    }
+  };
+  await restoreAll(cluster, 9, (machine) => Promise.resolve(void keepReading(machine)));
+  isRestored = true;
 }
 
 /** An older version of the application does not start in a restored cluster. */
