@@ -59,7 +59,7 @@ if (built.size > 1) save('quorlite-image.tar', [...built.values()]);
 async function buildPackage(): Promise<void> {
   if (!values.fast) return runTool(process.execPath, 'scripts/build.ts');
   await bundle();
-  if (!fs.existsSync(join(ROOT, 'dist/console'))) await import('./build-console.ts');
+  await import('./refresh-console.ts');
 }
 
 function imageFor(processor: string): ContainerImage {
