@@ -1,5 +1,5 @@
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
 
 import { build, type BuildOptions, type Plugin } from 'rolldown';
 
@@ -76,11 +76,25 @@ export async function bundle(directory = 'dist'): Promise<void> {
     },
   } satisfies BuildOptions;
   const inputs = entries.map(([name, source]) => [name, `./src/${source}.ts`] as const);
-  await build({
+  await write(directory, {
     ...options,
     input: Object.fromEntries(inputs.filter(([name]) => !SELF_CONTAINED.has(name))),
     output: { ...options.output, codeSplitting: { groups: COMMON_CHUNKS } },
   });
   for (const [name, file] of inputs)
-    if (SELF_CONTAINED.has(name)) await build({ ...options, input: { [name]: file } });
+    if (SELF_CONTAINED.has(name)) await write(directory, { ...options, input: { [name]: file } });
+}
+
+/** Builds, and replaces only the files that differ. Another run of tests may be loading them. */
+async function write(directory: string, options: BuildOptions): Promise<void> {
+  const { output } = await build({ ...options, write: false });
+  for (const piece of output) {
+    const file = resolve(ROOT, directory, piece.fileName);
+    const content = Buffer.from(piece.type === 'chunk' ? piece.code : piece.source);
+    if (existsSync(file) && content.equals(readFileSync(file))) continue;
+    mkdirSync(dirname(file), { recursive: true });
+    const partial = `${file}.${process.pid}`;
+    writeFileSync(partial, content);
+    renameSync(partial, file);
+  }
 }
