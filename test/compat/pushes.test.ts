@@ -9,8 +9,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { connect } from '../../src/sdk/remote/index.ts';
 import { FaultCluster } from '../fault/cluster.ts';
+import { repetitions } from '../soak.ts';
 import { skip } from './clients.ts';
 import { syncClients } from './sync-clients.ts';
+
+/** A node executes a push in pieces of 1 MiB. Even the usual numbers of rows make several. */
+const ITEM_ROWS = repetitions({ usual: 8000, soak: 50_000 });
+const LOG_ROWS = repetitions({ usual: 8000, soak: 20_000 });
 
 let cluster;
 let root;
@@ -136,8 +141,8 @@ test('a push may add a column that exists, but fails if it cannot add one', { sk
 
 test('a push may be larger than other requests, and is still whole', { skip }, async (t) => {
   const { db, rows, replica } = await begin(t, `${ITEMS}; CREATE TABLE file (bytes)`);
-  await db.execute('INSERT INTO item (id, code) VALUES (0, 49999)');
-  await replica.writeLocally(addItems(50_000));
+  await db.execute(`INSERT INTO item (id, code) VALUES (0, ${ITEM_ROWS - 1})`);
+  await replica.writeLocally(addItems(ITEM_ROWS));
   await assert.rejects(replica.push(), /UNIQUE/);
   assert.deepEqual(await rows('SELECT count(*) FROM item'), [[1]]);
   await db.execute('DELETE FROM item');
@@ -218,19 +223,20 @@ test('a push takes effect whole and once while its leader is killed', { skip }, 
     };
     const replica = await open(t, cluster.url(cluster.others(at)[0]), { fetch: killing });
     await replica.writeLocally(
-      `INSERT INTO log SELECT ${round}, value FROM generate_series(1, 20000)`,
+      `INSERT INTO log SELECT ${round}, value FROM generate_series(1, ${LOG_ROWS})`,
     );
     const error = await replica.push().then(
       () => null,
       (cause: unknown) => cause,
     );
+    assert(killed !== undefined, 'The push was too small');
     await killed;
     const sql = `SELECT count(*) AS n FROM log WHERE round = ${round}`;
     const [{ n: first }] = await root.query(sql);
     t.diagnostic(`${first} rows after ${error?.message ?? 'success'}`);
-    assert(first === 20_000 || (first === 0 && error !== null), `${first} rows`);
+    assert(first === LOG_ROWS || (first === 0 && error !== null), `${first} rows`);
     await replica.push();
-    assert.deepEqual(await root.query(sql), [{ n: 20_000 }]);
+    assert.deepEqual(await root.query(sql), [{ n: LOG_ROWS }]);
     await cluster.restart(at);
   }
 });

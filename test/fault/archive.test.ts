@@ -9,8 +9,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 
+import { runAndListen } from '../../src/cli/run.suite.ts';
 import { until } from '../cluster/nodes.ts';
-import { isAlive, runProgram } from '../cluster/program.ts';
+import { isAlive } from '../cluster/program.ts';
 import { ArchivedNode } from './archived-node.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorlite-archives-'));
@@ -67,7 +68,7 @@ test('a lost copy shows in the list, and is replaced', async () => {
   await node.untilRestored('1', '--db=idle');
   await node.kill();
   remove(path, ['base']);
-  const listed = await runProgram(['archive', 'list', node.archive]);
+  const listed = await runAndListen(['archive', 'list', node.archive]);
   assert.match(listed.stdout, /^idle\n {2}FAILED: the object base\/\S+ is missing$/m);
   assert.equal(listed.code, 1);
   await node.start();

@@ -5,14 +5,19 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
+import { setTimeout as pause } from 'node:timers/promises';
 
 import { findFreePorts } from '../../src/base/net/free-ports.ts';
+import { runAndListen } from '../../src/cli/run.suite.ts';
 import type { ArchiveStatus } from '../../src/cluster/archive/archiver.ts';
-import { until } from '../cluster/nodes.ts';
-import { type Ended, Program, runProgram } from '../cluster/program.ts';
+import { poll } from '../cluster/poll.ts';
+import { type Ended, Program } from '../cluster/program.ts';
 
 /** With this retention, the writer checks the archive every five seconds. */
 const RETENTION = ['--archive-retention', '40s'];
+
+/** Each restore starts a thread, which lasts as long as the test's process. */
+const RESTORE_PAUSE_MS = 700;
 
 export class ArchivedNode implements AsyncDisposable {
   readonly folder = mkdtempSync(join(tmpdir(), 'quorlite-archived-'));
@@ -35,7 +40,7 @@ export class ArchivedNode implements AsyncDisposable {
     this.url = `http://127.0.0.1:${http}`;
     this.program = new Program(['serve', ...args], '', { env: this.env });
     const isReady = (): Promise<boolean> => fetch(`${this.url}/readyz`).then(({ ok }) => ok);
-    await until('the node', async () => (await isReady().catch(() => false)) || null, 60_000);
+    await poll('the node', async () => (await isReady().catch(() => false)) || null, 60_000);
   }
 
   async kill(): Promise<void> {
@@ -66,14 +71,14 @@ export class ArchivedNode implements AsyncDisposable {
       status = (await (await fetch(`${this.url}/status?key=archive`)).json()) as ArchiveStatus;
       return holds(status) ? status : null;
     };
-    return until('the status', look, ms).catch(() => assert.fail(JSON.stringify(status)));
+    return poll('the status', look, ms).catch(() => assert.fail(JSON.stringify(status)));
   }
 
   /** Returns the numbers that `quorlite restore` gives, or its error. */
   async restored(...args: string[]): Promise<string> {
     const file = join(this.folder, 'restored.db');
     rmSync(file, { force: true });
-    const { code, stderr } = await runProgram(['restore', file, '--from', this.archive, ...args]);
+    const { code, stderr } = await runAndListen(['restore', file, '--from', this.archive, ...args]);
     if (code !== 0) return stderr;
     using database = new DatabaseSync(file);
     const hasTable = database.prepare('SELECT 1 FROM sqlite_schema').get() !== undefined;
@@ -84,12 +89,12 @@ export class ArchivedNode implements AsyncDisposable {
   async untilRestored(expected: string, ...args: string[]): Promise<void> {
     let found = '';
     const look = async (): Promise<true | null> =>
-      (found = await this.restored(...args)) === expected || null;
-    await until('the upload', look, 60_000).catch(() => assert.equal(found, expected));
+      (found = await this.restored(...args)) === expected || pause(RESTORE_PAUSE_MS, null);
+    await poll('the upload', look, 60_000).catch(() => assert.equal(found, expected));
   }
 
   doctor(): Promise<Ended> {
-    return runProgram(['doctor', 'cluster', this.url]);
+    return runAndListen(['doctor', 'cluster', this.url]);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -5,12 +5,13 @@ import { test } from 'node:test';
 
 import { connect, type Quorlite } from '../../src/sdk/remote/index.ts';
 import { until } from '../cluster/nodes.ts';
+import { repetitions } from '../soak.ts';
 import { FaultCluster } from './cluster.ts';
 
 /** The total number of increments. A run with `INCREMENTS=20000` takes a few minutes. */
-const INCREMENTS = Number(process.env['INCREMENTS'] ?? 800);
+const INCREMENTS = Number(process.env['INCREMENTS'] ?? repetitions({ usual: 320, soak: 800 }));
 const CLIENTS = 16;
-const KILLS = Math.max(3, Math.floor(INCREMENTS / 2000));
+const KILLS = Math.max(repetitions({ usual: 1, soak: 3 }), Math.floor(INCREMENTS / 2000));
 
 const INCREASE = 'UPDATE counter SET n = n + 1';
 

@@ -2,17 +2,18 @@
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdir, mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
-import { test } from 'node:test';
+import { after, before, describe, test } from 'node:test';
 
 import { must } from '../../src/base/pure/assert.ts';
 import type { NodeSpec } from '../../src/cli/processes.ts';
+import { runAndListen } from '../../src/cli/run.suite.ts';
 import { until } from '../cluster/nodes.ts';
+import { poll } from '../cluster/poll.ts';
 import { runProgram } from '../cluster/program.ts';
 import { cloneDirectory } from './clone.ts';
 import { FaultCluster, STABLE_LEADER, stableSpecs } from './cluster.ts';
@@ -23,13 +24,11 @@ const IS_CLONE = /this data directory is a clone.*quorlite recover --separate/;
 type Change = (spec: NodeSpec, at: number) => Partial<NodeSpec>;
 
 /** Returns three nodes on new ports, which are not started. */
-async function machines(change: Change = () => ({})): Promise<FaultCluster> {
-  const directory = await mkdtemp(join(tmpdir(), 'quorlite-clones-'));
-  const specs = await stableSpecs(directory);
-  return new FaultCluster(
-    directory,
-    specs.map((spec, at) => ({ ...spec, ...change(spec, at) })),
-  );
+function machines(change: Change = () => ({})): Promise<FaultCluster> {
+  return FaultCluster.prepare(async (directory) => {
+    const specs = await stableSpecs(directory);
+    return specs.map((spec, at) => ({ ...spec, ...change(spec, at) }));
+  });
 }
 
 async function logs(cluster: FaultCluster, at: number, pattern: RegExp): Promise<void> {
@@ -42,48 +41,54 @@ async function logs(cluster: FaultCluster, at: number, pattern: RegExp): Promise
 
 /** Repeats a command until its output matches. */
 async function prints(args: readonly string[], pattern: RegExp): Promise<void> {
-  await until(`${pattern}`, async () => pattern.exec((await runProgram(args)).stdout));
+  await poll(`${pattern}`, async () => pattern.exec((await runAndListen(args)).stdout));
 }
 
 function rowsAt(url: string): Promise<unknown> {
   return ask(url, 'query?level=linearizable', 'SELECT group_concat(n) FROM t');
 }
 
-test('clones of all nodes exit, and production keeps exactly its own writes', async () => {
-  await using production = await FaultCluster.start();
-  await using staging = await machines();
-  await ask(production.url(0), 'execute?', 'CREATE TABLE t AS SELECT 0 n');
-  for (const [at, { spec }] of staging.nodes.entries())
-    await cloneDirectory(production, at, spec.directory);
-  await production.ready();
-  for (const node of staging.nodes) node.start();
-  const rows = [0];
-  const writeBoth = async (): Promise<true | null> => {
-    const at = rows.length % 3;
-    await ask(production.url(at), 'execute?', `INSERT INTO t VALUES (${rows.length})`);
-    rows.push(rows.length);
-    assert(!isAcknowledged(await write(staging.url(at), ['INSERT INTO t VALUES (-1)'])));
-    return staging.exits.length === 3 || null;
-  };
-  await until('the clones to exit', writeBoth);
-  for (const at of staging.nodes.keys()) await logs(staging, at, IS_CLONE);
-  assert.deepEqual(
-    staging.exits.map(({ code }) => code),
-    [78, 78, 78],
-  );
-  for (const url of production.urls) assert.equal(await rowsAt(url), rows.join());
-  assert.deepEqual(production.exits, []);
-});
+describe('beside one production cluster', () => {
+  let production: FaultCluster;
+  before(async () => {
+    production = await FaultCluster.start();
+  });
+  after(() => production[Symbol.asyncDispose]());
 
-test('a clone that advertises the address of its original exits', async () => {
-  await using production = await FaultCluster.start();
-  const { peer } = production.node(0).spec;
-  await using staging = await machines(() => ({ args: ['--peer-advertise', peer] }));
-  await cloneDirectory(production, 0, staging.node(0).spec.directory);
-  staging.node(0).start();
-  await logs(staging, 0, IS_CLONE);
-  await production.ready();
-  assert.deepEqual(production.exits, []);
+  test('clones of all nodes exit, and production keeps exactly its own writes', async () => {
+    await using staging = await machines();
+    await ask(production.url(0), 'execute?', 'CREATE TABLE t AS SELECT 0 n');
+    for (const [at, { spec }] of staging.nodes.entries())
+      await cloneDirectory(production, at, spec.directory);
+    await production.ready();
+    for (const node of staging.nodes) node.start();
+    const rows = [0];
+    const writeBoth = async (): Promise<true | null> => {
+      const at = rows.length % 3;
+      await ask(production.url(at), 'execute?', `INSERT INTO t VALUES (${rows.length})`);
+      rows.push(rows.length);
+      assert(!isAcknowledged(await write(staging.url(at), ['INSERT INTO t VALUES (-1)'])));
+      return staging.exits.length === 3 || null;
+    };
+    await poll('the clones to exit', writeBoth);
+    for (const at of staging.nodes.keys()) await logs(staging, at, IS_CLONE);
+    assert.deepEqual(
+      staging.exits.map(({ code }) => code),
+      [78, 78, 78],
+    );
+    for (const url of production.urls) assert.equal(await rowsAt(url), rows.join());
+    assert.deepEqual(production.exits, []);
+  });
+
+  test('a clone that advertises the address of its original exits', async () => {
+    const { peer } = production.node(0).spec;
+    await using staging = await machines(() => ({ args: ['--peer-advertise', peer] }));
+    await cloneDirectory(production, 0, staging.node(0).spec.directory);
+    staging.node(0).start();
+    await logs(staging, 0, IS_CLONE);
+    await production.ready();
+    assert.deepEqual(production.exits, []);
+  });
 });
 
 test('a separated clone leaves the archive, the backups and the sinks alone', async () => {
@@ -117,23 +122,23 @@ test('a separated clone leaves the archive, the backups and the sinks alone', as
   await until('a delivery', () => /production/.exec(received));
   const listing = async (): Promise<string[]> =>
     (await readdir(archive, { recursive: true })).sort();
-  await until('an upload', async () => /log\/\d+(?:,|$)/.exec((await listing()).join()));
+  await poll('an upload', async () => /log\/\d+(?:,|$)/.exec((await listing()).join()));
   const { directory: clone } = site.node(1).spec;
   await cloneDirectory(site, 0, clone);
   await site.kill(0);
-  const before = [await listing(), await readFile(join(dir, 'db'))];
+  const stored = [await listing(), await readFile(join(dir, 'db'))];
 
   const { code, stderr } = await runProgram(['recover', '--separate', '--data', clone, '--yes']);
   assert.equal(code, 0, stderr);
   await site.restart(1);
   await logs(site, 1, /URL of its own.*Cannot write the archive/);
   await logs(site, 1, /destination of its own/);
-  await until('the refusal of the sink', async () => {
+  await poll('the refusal of the sink', async () => {
     await ask(site.url(1), 'execute?', "REPLACE INTO t (rowid, n) VALUES (2, 'staging')");
     return /endpoint of its own/.exec(site.output(1));
   });
   assert.equal(await rowsAt(site.url(1)), 'production,staging');
-  assert.deepEqual([await listing(), await readFile(join(dir, 'db'))], before);
+  assert.deepEqual([await listing(), await readFile(join(dir, 'db'))], stored);
   assert.doesNotMatch(received, /staging/);
 });
 
@@ -162,11 +167,11 @@ function seeded(args: readonly string[]): Promise<FaultCluster> {
 /** Starts the cluster, removes its first node, and deletes the data of that. */
 async function loseFirst(cluster: FaultCluster): Promise<void> {
   await cluster.restart(0, 1, 2);
-  await until('three voters', async () => {
+  await poll('three voters', async () => {
     const nodes = await (await fetch(`${cluster.url(1)}/nodes`)).text();
     return nodes.match(/"voter": ?true/g)?.[2] ?? null;
   });
-  const removal = await runProgram(['cluster', 'remove', 'n1', '--yes', '--url', cluster.url(1)]);
+  const removal = await runAndListen(['cluster', 'remove', 'n1', '--yes', '--url', cluster.url(1)]);
   assert.equal(removal.code, 0, removal.stderr);
   await until('the removed node to exit', () => cluster.exits[0] ?? null);
   await rm(cluster.node(0).spec.directory, { recursive: true });

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 
 import { readCpuMicroseconds } from '../../bench/cpu.ts';
-import { until } from '../cluster/nodes.ts';
+import { poll } from '../cluster/poll.ts';
 import { FaultCluster, loopbackSpecs, STABLE_LEADER } from './cluster.ts';
 
 /** Run with `DATABASES=1000` to reproduce the figures in the README. */
@@ -66,10 +66,12 @@ test(`${COUNT} databases use few resources when idle, and survive a node failure
   );
   const pids = cluster.nodes.map(({ pid }) => pid);
   const allAsleep = (): Promise<true> =>
-    until(
+    poll(
       'all databases to be unloaded',
-      async () =>
-        (await Promise.all(cluster.urls.map(awake))).every((n) => n === 1) ? true : null,
+      async () => {
+        for (const url of cluster.urls) if ((await awake(url)) !== 1) return null;
+        return true;
+      },
       120_000,
     );
   const memoryBefore = pids.map(residentBytes);

@@ -25,6 +25,8 @@ const LARGE_READ = `${ROWS} 7500) SELECT printf('%01000d', i) FROM n`;
 /** Each sort has 60 MB. Its time depends on the number of rows, and its memory does not. */
 const SORT_ROWS = repetitions({ usual: 75_000, soak: 300_000 });
 const SORT = `${ROWS} ${SORT_ROWS}) SELECT count(DISTINCT randomblob(${60e6 / SORT_ROWS})) FROM n`;
+/** Even four sorts would exceed the budget if the node kept them in memory. */
+const SORT_CLIENTS = repetitions({ usual: 4, soak: 8 });
 const MANY_VALUES = JSON.stringify(Array.from({ length: 30_000 }, () => ['SELECT ?,?,?', 1, 2, 3]));
 
 /** The memory that a container is charged for and cannot give back, in MiB. */
@@ -132,12 +134,12 @@ function kindsOfLoad(url: string, written: { rows: number }): Kinds {
     'large values': [16, () => insert(largeInsert)],
     'many values': [16, () => post('/db/execute?transaction', MANY_VALUES)],
     'bodies that never end': [500, () => stall(unsent)],
-    sorts: [8, () => query(SORT)],
+    sorts: [SORT_CLIENTS, () => query(SORT)],
     'many databases': [DATABASES, (client) => post(`/db/execute?db=d${client}`, spread)],
   };
   const mixed = Object.values(kinds).filter(([clients]) => clients < 100);
   kinds['all at once'] = [
-    48,
+    SORT_CLIENTS * mixed.length,
     (client) => mixed[client % mixed.length]?.[1](client % 8) ?? pause(0, 0),
   ];
   return kinds;

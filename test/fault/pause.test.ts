@@ -1,10 +1,10 @@
 // Tier: long
 
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { after, afterEach, test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 
-import { until } from '../cluster/nodes.ts';
+import { poll } from '../cluster/poll.ts';
 import { ELECTION_MS, FaultCluster } from './cluster.ts';
 import { Load } from './load.ts';
 import { isAcknowledged, numberIn, read, write } from './sql.ts';
@@ -12,8 +12,14 @@ import { isAcknowledged, numberIn, read, write } from './sql.ts';
 /** Longer than any election timer, which runs for less than two election timeouts. */
 const PAUSE_MS = 2 * ELECTION_MS + 100;
 
+const cluster = await FaultCluster.start();
+after(() => cluster[Symbol.asyncDispose]());
+afterEach(async () => {
+  for (const at of cluster.nodes.keys()) cluster.signal(at, 'SIGCONT');
+  await cluster.ready();
+});
+
 test('D1, E15: a leader that was paused returns no stale data when it resumes', async () => {
-  await using cluster = await FaultCluster.start();
   const { at: old } = await cluster.leader();
   const others = cluster.others(old);
   const setUp = ['CREATE TABLE t (id INTEGER PRIMARY KEY)', 'INSERT INTO t VALUES (1)'];
@@ -30,7 +36,6 @@ test('D1, E15: a leader that was paused returns no stale data when it resumes', 
 });
 
 test('E15: a follower that resumes after a long pause causes no election', async () => {
-  await using cluster = await FaultCluster.start();
   const before = await cluster.leader();
   await using load = await Load.start([cluster.url(before.at)]);
   for (const at of cluster.others(before.at)) {
@@ -38,7 +43,7 @@ test('E15: a follower that resumes after a long pause causes no election', async
     await pause(PAUSE_MS);
     const missed = await cluster.state(before.at);
     cluster.signal(at, 'SIGCONT');
-    await until('the follower to catch up', async () => {
+    await poll('the follower to catch up', async () => {
       const state = await cluster.state(at);
       return state !== null && state.lastIndex >= (missed?.lastIndex ?? Infinity) ? true : null;
     });
@@ -49,7 +54,6 @@ test('E15: a follower that resumes after a long pause causes no election', async
 });
 
 test('/status responds while the other nodes are paused', async () => {
-  await using cluster = await FaultCluster.start();
   const { at: leader } = await cluster.leader();
   for (const at of cluster.others(leader)) cluster.signal(at, 'SIGSTOP');
   const leaving = new AbortController();

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { existsSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 
+import { repetitions } from '../soak.ts';
 import { FaultCluster, stableSpecs } from './cluster.ts';
 import { isolatedTest } from './isolated.ts';
 import { Load } from './load.ts';
@@ -11,6 +12,7 @@ import { DISK_NEEDS, PowerlessDisk } from './powerless-disk.ts';
 
 /** The size of the sparse disk image, enough for three nodes and their journals. */
 const DISK_BYTES = 512 * 1024 * 1024;
+const CUTS = repetitions({ usual: 1, soak: 3 });
 
 isolatedTest({
   file: import.meta.filename,
@@ -22,7 +24,7 @@ isolatedTest({
     const specs = await stableSpecs(disk.at);
     await using cluster = await FaultCluster.start(() => specs);
     const canary = path.join(disk.at, 'canary');
-    for (let round = 0; round < 3; round++) {
+    for (let round = 0; round < CUTS; round++) {
       await using load = await Load.start(cluster.urls);
       await load.acknowledges(150);
       writeFileSync(canary, 'x'.repeat(4096));

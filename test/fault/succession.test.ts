@@ -1,38 +1,39 @@
 // Tier: long
 
 import assert from 'node:assert/strict';
-import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 
 import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { must } from '../../src/base/pure/assert.ts';
 import { localCluster, type NodeSpec } from '../../src/cli/processes.ts';
+import { runAndListen } from '../../src/cli/run.suite.ts';
 import { until } from '../cluster/nodes.ts';
 import { runProgram } from '../cluster/program.ts';
+import { repetitions } from '../soak.ts';
 import { FaultCluster } from './cluster.ts';
-import { isAcknowledged, read, write } from './sql.ts';
+import { read } from './sql.ts';
+import { directoryOf, insert, replaced, run, SECRET, WAIT_MS } from './succession.ts';
 
-const SECRET = ['--cluster-secret', 'the secret of production'];
 const ROWS = 'SELECT group_concat(x) AS rows FROM (SELECT x FROM t ORDER BY rowid)';
-const WAIT_MS = 60_000;
-
-/** The exit code after which systemd starts no node again. */
-const NO_MEMBER = 78;
+/** A voter, a witness and a replica boot alone, then a majority, then each other set of them. */
+const OLD_SETS = [[1], [2], [3], [1, 2], [1, 3], [2, 3], [1, 2, 3]];
+const BOOTS = OLD_SETS.slice(0, repetitions({ usual: 4, soak: OLD_SETS.length }));
 
 test('a recovered node serves while each set of old machines boots', async () => {
   await using cluster = await start(['voter', 'voter', 'witness', 'replica']);
   await cluster.kill(0, 1, 2, 3);
   for (const at of [1, 2, 3]) copy(directoryOf(cluster, at), `${cluster.directory}/image${at}`);
-  await run('recover', '--data', directoryOf(cluster, 0), '--yes');
+  await recover('--data', directoryOf(cluster, 0));
   await cluster.restart(0);
-  for (const old of [[1], [2], [3], [1, 2], [1, 3], [2, 3], [1, 2, 3]]) {
+  for (const old of BOOTS) {
     for (const at of old) copy(`${cluster.directory}/image${at}`, directoryOf(cluster, at));
     for (const at of old) cluster.node(at).start();
     for (const at of old) assert.doesNotMatch(await replaced(cluster, at, 0), /has taken writes/);
     await insert(cluster, 0, old.join(''));
   }
-  await expectRows(cluster, 0, 'before,1,2,3,12,13,23,123');
+  await expectRows(cluster, 0, ['before', ...BOOTS.map((old) => old.join(''))].join());
   await run('status', '--url', cluster.url(0));
   assert.doesNotMatch(cluster.output(0), /empty|aside/);
 
@@ -41,14 +42,14 @@ test('a recovered node serves while each set of old machines boots', async () =>
   for (const at of [1, 2]) await replaced(cluster, at, null);
   const stale = await runProgram(['recover', '--data', directoryOf(cluster, 1), '--yes']);
   assert.match(stale.stderr, /Cannot recover this node: its cluster was replaced/);
-  const doctor = await runProgram(['doctor', 'node', '--data', directoryOf(cluster, 1)]);
+  const doctor = await runAndListen(['doctor', 'node', '--data', directoryOf(cluster, 1)]);
   assert.match(doctor.stdout, /Its cluster was replaced/);
 });
 
 test('an old majority says that it took writes, and they can be saved', async () => {
   await using cluster = await start(['voter', 'voter', 'voter'], () => ({ id: 'n2', args: [] }));
   await cluster.kill(0, 1, 2);
-  await run('recover', '--data', directoryOf(cluster, 0), '--yes');
+  await recover('--data', directoryOf(cluster, 0));
   await cluster.restart(1, 2);
   await insert(cluster, 1, 'stale');
   await cluster.kill(2);
@@ -59,7 +60,7 @@ test('an old majority says that it took writes, and they can be saved', async ()
   await expectRows(cluster, 0, 'before');
 
   copy(directoryOf(cluster, 1), directoryOf(cluster, 3));
-  await run('recover', '--separate', '--data', directoryOf(cluster, 3), '--yes');
+  await recover('--separate', '--data', directoryOf(cluster, 3));
   await cluster.restart(3);
   const file = `${cluster.directory}/saved.db`;
   await run('backup', file, '--url', cluster.url(3));
@@ -74,7 +75,7 @@ test('a node that release 0.7 has recovered goes on, also at a new address', asy
     args,
   }));
   await cluster.kill(0, 1);
-  await run('recover', '--data', directoryOf(cluster, 0), '--yes');
+  await recover('--data', directoryOf(cluster, 0));
   const file = `${directoryOf(cluster, 0)}/quorlite.json`;
   const stored = JSON.parse(readFileSync(file, 'utf8')) as object;
   writeFileSync(file, JSON.stringify({ ...stored, predecessors: undefined }));
@@ -88,57 +89,6 @@ test('a node that release 0.7 has recovered goes on, also at a new address', asy
     assert.doesNotMatch(cluster.output(at), /empty/);
     await cluster.kill(at);
   }
-});
-
-test('a restore with a new secret stops the old nodes, but a trial does not', async () => {
-  await using cluster = await FaultCluster.start(async (directory) => {
-    mkdirSync(`${directory}/archive`);
-    const url = `file://${directory}/archive`;
-    const restore = ['--restore-from', url, '--cluster-secret', 'the secret after the loss'];
-    const specs = localCluster({ directory, ports: await findFreePorts(8), args: [] });
-    const join = specs.slice(0, 2).map(({ peer }) => peer);
-    const old = [...SECRET, '--archive', url, '--bootstrap-expect', '2', '--join', join.join()];
-    const args = [old, old, restore, [...restore, '--archive', url]];
-    return specs.map((spec, at) => ({ ...spec, args: must(args[at], () => 'No arguments') }));
-  }, 2);
-  await insert(cluster, 0, 'before');
-  await archives(cluster, 0, 'first');
-  await cluster.kill(0, 1);
-  await cluster.restart(2);
-  await cluster.restart(0, 1);
-  await archives(cluster, 0, 'second');
-  await cluster.kill(0, 1, 2);
-
-  await cluster.restart(3);
-  await archives(cluster, 3, 'third');
-  const stale = await runProgram(['recover', '--data', directoryOf(cluster, 1), '--dry-run']);
-  for (const at of [0, 1]) cluster.node(at).start();
-  for (const at of [0, 1]) await replaced(cluster, at, 3);
-  await insert(cluster, 3, 'after');
-  assert.match(stale.stdout, /would be refused: its cluster was replaced/);
-});
-
-test('an idle node goes on that restarts just after a trial took its archive', async () => {
-  await using cluster = await FaultCluster.start(async (directory) => {
-    mkdirSync(`${directory}/archive`);
-    const url = `file://${directory}/archive`;
-    const args = ['--archive', url, '--restore-from', url];
-    const specs = localCluster({ directory, ports: await findFreePorts(4), args: [] });
-    return specs.map((spec) => ({ ...spec, args }));
-  }, 1);
-  await archives(cluster, 0, 'first');
-  // A node that runs would answer the trial, and keep its archive.
-  cluster.signal(0, 'SIGSTOP');
-  await cluster.restart(1);
-  await archives(cluster, 1, 'trial');
-  cluster.signal(0, 'SIGCONT');
-  await cluster.node(0).stop(WAIT_MS);
-  cluster.lines.length = 0;
-  cluster.node(0).start();
-  const hasNoticed = (): true | null =>
-    /belongs to the cluster|was replaced/.test(cluster.output(0)) || null;
-  await until('the original to read the archive', hasNoticed, WAIT_MS);
-  await insert(cluster, 0, 'after');
 });
 
 /** Starts a cluster with a row. One more node is off, and `spare` derives it from the first. */
@@ -167,57 +117,14 @@ async function start(
   return cluster;
 }
 
-/** Waits for an old node to exit, while the node `successor` runs. Returns its last words. */
-async function replaced(
-  cluster: FaultCluster,
-  at: number,
-  successor: number | null,
-): Promise<string> {
-  const node = cluster.node(at);
-  const hasExited = (): true | null => {
-    if (successor !== null) assert.ok(cluster.node(successor).running, cluster.output(successor));
-    return !node.running || null;
-  };
-  await until(`${node.spec.id} to stop`, hasExited, WAIT_MS);
-  const exit = cluster.exits.findLast(({ id }) => id === node.spec.id);
-  const text = exit?.lastLines.join('\n') ?? '';
-  assert.match(text, /its cluster was replaced/);
-  assert.equal(exit?.code, NO_MEMBER);
-  return text;
-}
-
-/** Waits until the cluster of a node has archived a new database. */
-async function archives(cluster: FaultCluster, at: number, name: string): Promise<void> {
-  await run('database', 'create', name, '--url', cluster.url(at));
-  const isArchived = async (): Promise<true | null> => {
-    const { stdout } = await runProgram(['archive', 'list', `file://${cluster.directory}/archive`]);
-    return new RegExp(`^${name}.*\\n.*index`, 'm').test(stdout) || null;
-  };
-  await until(`the archive to have ${name}`, isArchived, WAIT_MS);
-}
-
-/** Repeats the write, because a stalled machine may cause an election. */
-async function insert(cluster: FaultCluster, at: number, row: string): Promise<void> {
-  const sql = ['CREATE TABLE IF NOT EXISTS t (x UNIQUE)', `REPLACE INTO t VALUES ('${row}')`];
-  const isDone = async (): Promise<true | null> => {
-    assert.ok(cluster.node(at).running, cluster.output(at));
-    return isAcknowledged(await write(cluster.url(at), sql)) || null;
-  };
-  await until(`the row ${row}`, isDone, WAIT_MS);
-}
-
 async function expectRows(cluster: FaultCluster, at: number, rows: string): Promise<void> {
   const { text } = await read(cluster.url(at), 'linearizable', ROWS);
   assert.ok(text.includes(`[["${rows}"]]`), text);
 }
 
-async function run(...args: readonly string[]): Promise<void> {
-  const { code, stdout, stderr } = await runProgram(args);
+async function recover(...flags: readonly string[]): Promise<void> {
+  const { code, stdout, stderr } = await runProgram(['recover', ...flags, '--yes']);
   assert.equal(code, 0, stdout + stderr);
-}
-
-function directoryOf(cluster: FaultCluster, at: number): string {
-  return cluster.node(at).spec.directory;
 }
 
 function copy(from: string, to: string): void {

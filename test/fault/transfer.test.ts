@@ -3,10 +3,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { repetitions } from '../soak.ts';
 import { FaultCluster } from './cluster.ts';
 import { Load } from './load.ts';
 
-const TRANSFERS = 100;
+const TRANSFERS = repetitions({ usual: 20, soak: 100 });
 
 test('D10: each write is applied once during repeated leadership transfers', async () => {
   await using cluster = await FaultCluster.start();

@@ -9,14 +9,20 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 
 import { below, Sfc32 } from '../../../src/base/pure/prng.ts';
+import { repetitions } from '../../soak.ts';
 import { until } from '../nodes.ts';
+import { poll } from '../poll.ts';
 import { Machines } from './machines.ts';
 
-const FAULTS = Number(process.env['FAULTS'] ?? 6);
+/** The three kinds of fault take turns. */
+const FAULTS = Number(process.env['FAULTS'] ?? repetitions({ usual: 3, soak: 6 }));
 /** On a loaded machine, three nodes and their applications can take minutes to start. */
 const PATIENCE_MS = 240_000;
+/** The pause between attempts to reach an application that does not run. */
+const POLL_MS = 100;
 const ALL = [0, 1, 2];
 const DATABASES = ['app', 'audit'];
 const DRIVERS = ['better-sqlite3', 'node:sqlite'];
@@ -66,7 +72,7 @@ for (const active of ['one', 'all']) {
 
 async function changeLeader(machines: Machines, database: string): Promise<void> {
   const url = `${machines.url(0)}/leader?wait&db=${database}`;
-  await until('another leader', async () => (await fetch(url, { method: 'POST' })).ok || null);
+  await poll('another leader', async () => (await fetch(url, { method: 'POST' })).ok || null);
 }
 
 /** Pauses a node until the others work without it. */
@@ -126,7 +132,7 @@ class Bank {
   async progress(): Promise<void> {
     for (const at of ALL) {
       const ask = () => fetch(`${this.#machines.url(at)}/readyz`).catch(() => null);
-      await until(`node ${at}`, async () => (await ask())?.ok || null, PATIENCE_MS);
+      await poll(`node ${at}`, async () => (await ask())?.ok || null, PATIENCE_MS);
     }
     await this.transfers();
   }
@@ -173,7 +179,10 @@ class Bank {
         .call(at, transfer, { id, driver, schema })
         .catch(outcomeOf);
       if (outcome === 'acknowledged') this.latest = at;
-      if (outcome === null) await this.#nextTransfer(() => this.#machines.pid(at));
+      if (outcome === null)
+        await this.#nextTransfer(
+          async () => (await this.#machines.pid(at)) ?? delay(POLL_MS, null),
+        );
       else this.#note(driver, { id, outcome, databases: DATABASES });
     }
   }

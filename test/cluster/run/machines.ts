@@ -8,7 +8,8 @@ import { findFreePorts } from '../../../src/base/net/free-ports.ts';
 import { readMountTable } from '../../../src/process/mount-table.ts';
 import type { Quorlite } from '../../../src/sdk/api/quorlite.ts';
 import { connect } from '../../../src/sdk/remote/connect.ts';
-import { ELECTION_ARGS, until } from '../nodes.ts';
+import { ELECTION_ARGS } from '../nodes.ts';
+import { poll } from '../poll.ts';
 import { MAIN, Program } from '../program.ts';
 
 /** An application that runs the function in each request, and knows nothing of quorlite. */
@@ -135,7 +136,7 @@ export class Machines implements AsyncDisposable {
 
   /** Waits for a machine, other than `not`, whose route says that it is active. */
   active(not = -1): Promise<number> {
-    return until('an active copy', async () => {
+    return poll('an active copy', async () => {
       for (const [at, program] of this.programs.entries()) {
         if (!program || at === not) continue;
         const response = await fetch(`${this.url(at)}/active`).catch(() => null);
