@@ -8,9 +8,11 @@ import { text } from 'node:stream/consumers';
 
 import { closeLocksOn } from '../../src/volume/fuse/flush-need.ts';
 import { until } from '../cluster/nodes.ts';
+import { poll } from '../cluster/poll.ts';
 import { Machines } from '../cluster/run/machines.ts';
+import { createVolumes } from './attached-machines.ts';
 import { addUser, AS_APP, QUORLITE } from './own-users.ts';
-import { holds, processTests, sh } from './volume-test.ts';
+import { holds, processTests, sh, step } from './volume-test.ts';
 
 const test = processTests(
   import.meta.filename,
@@ -51,74 +53,72 @@ for (const way of ['root', 'a user namespace', 'fusermount3'])
     await storeUnderLease();
   });
 
-test('an answer waits for the stores into a leased file', async () => {
+test('syncs, leases and idle files on one machine', async () => {
   await using machines = await Machines.make(1);
   await addUser(machines);
-  await using node = await startNode(machines, '');
-  // This close waits for a flush, and its lease lasts until it returns.
-  const close = `brief = create('brief'); lease(brief); os.write(brief, bytes(4096))
+  await using nodes = new AsyncDisposableStack();
+  let node = nodes.use(await startNode(machines, '', '--durability fsync'));
+  const restart = async (flags = ''): Promise<void> => {
+    await node.kill();
+    node = nodes.use(await startNode(machines, '', flags));
+  };
+
+  await step(
+    'with --durability fsync, msync keeps its stores, and an answer keeps all',
+    async () => {
+      assert.equal(await ask(PREPARE), 'done');
+      assert.equal(await ask(STORE), 'done');
+      await restart('--durability fsync');
+      assert.equal(await ask(READ), 'closed hidden late linked locked renamed');
+      const sync = `one = mmap.mmap(create('one'), 0); one[:] = b'y'; one.flush()`;
+      assert.equal(await ask(sync, PORT.direct), 'done');
+      await restart();
+      assert.equal(await ask(`result = open('one').read()`), 'y');
+    },
+  );
+
+  await step('an answer waits for the stores into a leased file', async () => {
+    // This close waits for a flush, and its lease lasts until it returns.
+    const close = `brief = create('brief'); lease(brief); os.write(brief, bytes(4096))
 other = create('other'); os.read(other, 1); os.close(brief)`;
-  assert.equal(await ask(`${close}; result = signals`), '[]');
-  await storeUnderLease();
-  await node.kill();
-  await using _next = await startNode(machines, '');
-  assert.equal(await ask(`result = open('leased').read().count('y')`), '400');
-});
+    assert.equal(await ask(`${close}; result = signals`), '[]');
+    await storeUnderLease();
+    await restart();
+    assert.equal(await ask(`result = open('leased').read().count('y')`), '400');
+  });
 
-test('a lease is found while /proc/PID/fdinfo waits for the mount', async () => {
-  await using machines = await Machines.make(1);
-  await addUser(machines);
-  await using _node = await startNode(machines, '');
-  // The thread that reads /proc starts meanwhile.
-  assert.equal(await ask(`os.read(create('first'), 1)`), 'done');
-  await untilIdle(`['first']`);
-  const read = `file = create('events'); lease(file); read_in_epoll(file)`;
-  // After the close, no later search can find the lease, which the mapping keeps.
-  assert.equal(await ask(`${read}; os.close(file); os.fsync(folder); result = signals`), '[]');
-});
-
-test('flushes leave idle files alone, and cover their next stores', async () => {
-  await using machines = await Machines.make(1);
-  await addUser(machines);
-  await using node = await startNode(machines, '');
-  const prepare = `names = list(map(str, range(20)))
+  await step('flushes leave idle files alone, and cover their next stores', async () => {
+    const prepare = `names = list(map(str, range(20)))
 maps = list(map(map_without_descriptor, names))
 for one in maps: one[0] = b'a'
 unmapped = create('unmapped'); os.read(unmapped, 1)`;
-  assert.equal(await ask(prepare), 'done');
-  const rest = () => untilIdle(`names + ['unmapped']`);
-  await rest();
-  const synced = closeLocksOn(release()) ? 'folder' : 'unmapped';
-  assert.equal(await ask(`maps[0][0] = b'b'; os.fsync(${synced}); result = dirty_kb()`), '0');
-  await rest();
-  // The node does not know this process, and the read puts the page back without a store.
-  const inChild = `stored, tell = os.pipe()
+    assert.equal(await ask(prepare), 'done');
+    const rest = () => untilIdle(`names + ['unmapped']`);
+    await rest();
+    const synced = closeLocksOn(release()) ? 'folder' : 'unmapped';
+    assert.equal(await ask(`maps[0][0] = b'b'; os.fsync(${synced}); result = dirty_kb()`), '0');
+    await rest();
+    // The node does not know this process, and the read puts the page back without a store.
+    const inChild = `stored, tell = os.pipe()
 if os.fork() == 0:
     client.close()
     for one in maps: one[0] = one[0].upper()
     os.write(tell, b'.'); signal.pause()
 os.read(stored, 1)`;
-  assert.equal(await ask(inChild), 'done');
-  await node.kill();
-  await using _next = await startNode(machines, '');
-  const found = await ask(`result = ''.join(open(str(at)).read() for at in range(20))`);
-  assert.equal(found, `B${'A'.repeat(19)}`);
-});
+    assert.equal(await ask(inChild), 'done');
+    await restart();
+    const found = await ask(`result = ''.join(open(str(at)).read() for at in range(20))`);
+    assert.equal(found, `B${'A'.repeat(19)}`);
+  });
 
-test('with --durability fsync, msync keeps its stores, and an answer keeps all', async () => {
-  await using machines = await Machines.make(1);
-  await addUser(machines);
-  await using first = await startNode(machines, '', '--durability fsync');
-  assert.equal(await ask(PREPARE), 'done');
-  assert.equal(await ask(STORE), 'done');
-  await first.kill();
-  await using second = await startNode(machines, '', '--durability fsync');
-  assert.equal(await ask(READ), 'closed hidden late linked locked renamed');
-  const sync = `one = mmap.mmap(create('one'), 0); one[:] = b'y'; one.flush()`;
-  assert.equal(await ask(sync, PORT.direct), 'done');
-  await second.kill();
-  await using _third = await startNode(machines, '');
-  assert.equal(await ask(`result = open('one').read()`), 'y');
+  await step('a lease is found while /proc/PID/fdinfo waits for the mount', async () => {
+    // The thread that reads /proc starts meanwhile.
+    assert.equal(await ask(`os.read(create('first'), 1)`), 'done');
+    await untilIdle(`['first']`);
+    const read = `file = create('events'); lease(file); read_in_epoll(file)`;
+    // After the close, no later search can find the lease, which the mapping keeps.
+    assert.equal(await ask(`${read}; os.close(file); os.fsync(folder); result = signals`), '[]');
+  });
 });
 
 test('waiting calls cover earlier stores, and a failed flush lets no answer pass', async () => {
@@ -167,7 +167,7 @@ for file in many: last = mmap.mmap(file, 0); last[0] = 1; os.fsync(folder); resu
     machines.path(0),
     'mount -o remount,size=$(($(du -sm quorlite-data | cut -f1) + 40))m quorlite-data',
   );
-  await until('a refusal', async () => (await ask('one[0] ^= 1').catch(() => '')) === '' || null);
+  await poll('a refusal', async () => (await ask('one[0] ^= 1').catch(() => '')) === '' || null);
   await node.logs(/through mmap: writing one has failed with ENOSPC/);
 });
 
@@ -176,13 +176,13 @@ test('a timer and copies at another node flush the stores of an attached volume'
   await addUser(machines);
   const on = (script: string) => sh(machines.path(0), script);
   for (const at of [0, 1]) machines.start(at, [], null);
-  await holds(machines.path(0), `${QUORLITE} volume create v --url ${machines.url(0)}`);
+  await createVolumes(machines, ['v']);
   const contained = `unshare --mount --pid --kill-child --mount-proc ${AS_APP} ${SERVER}`;
   const mounted = on(`${QUORLITE} volume mount v data -- sh -c 'chown app data; ${contained}'`);
   const direct = (code: string) => ask(code, PORT.direct);
-  await until('the server', () => direct('').catch(() => null));
+  await poll('the server', () => direct('').catch(() => null));
   assert.equal(await direct(`one = mmap.mmap(create('one'), 0); one[0] = 1`), 'done');
-  await until('the timer', async () => (await direct('result = dirty_kb()')) === '0' || null);
+  await poll('the timer', async () => (await direct('result = dirty_kb()')) === '0' || null);
   const download = async (volume: string) =>
     (await fetch(`${machines.url(1)}/volumes/${volume}/file?path=one`)).text();
   await direct(`one[:] = b'a'`);
@@ -201,7 +201,7 @@ test('a timer and copies at another node flush the stores of an attached volume'
 /** Waits until a flush opens none of the files in a Python list. */
 async function untilIdle(names: string): Promise<void> {
   const probe = `result = is_opened_by_flush(${names})`;
-  await until('idle files', async () => (await ask(probe)) === 'False' || null);
+  await poll('idle files', async () => (await ask(probe)) === 'False' || null);
 }
 
 /** Leases a file with a mapping and one without, and checks that no flush signals the server. */

@@ -1,4 +1,7 @@
+import { relative } from 'node:path';
+
 import { ROOT } from '../../scripts/root.ts';
+import { MAIN } from '../cluster/program.ts';
 import type { Machines } from '../cluster/run/machines.ts';
 import { sh } from './volume-test.ts';
 
@@ -6,8 +9,11 @@ import { sh } from './volume-test.ts';
 export const AS_APP =
   'setpriv --reuid app --regid app --init-groups env -u NODE_COMPILE_CACHE -u TMPDIR';
 
+/** The CLI in the package that `addUser` mounts, from the directory of a machine. */
+export const SCRIPT: string = `../package/${relative(ROOT, MAIN)}`;
+
 /** The package as every user can run it, from the directory of a machine. */
-export const QUORLITE = '../node ../package/bin/quorlite.js';
+export const QUORLITE: string = `../node ${SCRIPT}`;
 
 /** Gives the test's mount namespace the user `app`, and a /run and a /dev/fuse of its own. */
 export async function addUser(machines: Machines): Promise<void> {

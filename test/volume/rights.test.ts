@@ -6,6 +6,7 @@ import { ROOT } from '../../scripts/root.ts';
 import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { Machines } from '../cluster/run/machines.ts';
 import { ACCESS_TOOLS } from './access.ts';
+import { QUORLITE, SCRIPT } from './own-users.ts';
 import { sh, VOLUME, volumeTests } from './volume-test.ts';
 
 const NOBODY = 'setpriv --reuid 65534 --regid 65534 --clear-groups';
@@ -42,7 +43,7 @@ test('without root, the package mounts for its command, or says at its start why
   const run = (script: string) =>
     sh(
       machines.path(0),
-      `${NOBODY} env -u NODE_COMPILE_CACHE -u TMPDIR ../node ../package/bin/quorlite.js run \
+      `${NOBODY} env -u NODE_COMPILE_CACHE -u TMPDIR ${QUORLITE} run \
        --http 127.0.0.1:${http} --peer 127.0.0.1:${peer} \
        --restarts 0 --volume data --volume more -- sh -ec '${script}'`,
     );
@@ -62,11 +63,11 @@ test('without root, the package mounts for its command, or says at its start why
 
   const edits = 'setfacl -m g:65534:r data/key; cp -a data/key more; rsync -aAX more/key data/copy';
   const running = run(`${edits}; touch up; until test -e down; do sleep 0.1; done; cat more/job`);
-  const exec = '../node ../package/bin/quorlite.js exec -- mv more/f more/job';
+  const exec = `${QUORLITE} exec -- mv more/f more/job`;
   await sh(machines.path(0), 'until test -e up; do sleep 0.1; done');
   const exported = await sh(
     machines.path(0),
-    `${NOBODY} env -u NODE_COMPILE_CACHE ../node ../package/bin/quorlite.js volume export out \
+    `${NOBODY} env -u NODE_COMPILE_CACHE ${QUORLITE} volume export out \
        --volume data --url http://127.0.0.1:${http}
      for f in out/{key,copy}; do echo $(getfacl -cn $f; getfattr --only-values -d $f); done`,
   );
@@ -76,7 +77,7 @@ test('without root, the package mounts for its command, or says at its start why
   ]);
   await assert.rejects(sh(machines.path(0), exec), /Run it as the user 65534: runuser/);
   const closed = `mkdir -m 700 closed; m=$PWD; cd closed; ${NOBODY} env -u NODE_COMPILE_CACHE \
-    $m/../node $m/../package/bin/quorlite.js exec --data $m/quorlite-data -- true`;
+    $m/../node $m/${SCRIPT} exec --data $m/quorlite-data -- true`;
   await assert.rejects(sh(machines.path(0), closed), /Change to another directory/);
   await sh(machines.path(0), `${NOBODY} env -u NODE_COMPILE_CACHE ${exec}; touch down`);
   assert.equal(await running, '1');

@@ -6,9 +6,9 @@ import { writeFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 
 import { findFreePorts } from '../../src/base/net/free-ports.ts';
-import { until } from '../cluster/nodes.ts';
+import { poll } from '../cluster/poll.ts';
 import { Machines } from '../cluster/run/machines.ts';
-import { addUser, AS_APP, MACHINE_VIEW, QUORLITE, SET_GROUP_PROGRAM } from './own-users.ts';
+import { addUser, AS_APP, MACHINE_VIEW, QUORLITE, SCRIPT, SET_GROUP_PROGRAM } from './own-users.ts';
 import { logs, sh, VOLUME, volumeTests } from './volume-test.ts';
 
 const test = volumeTests(import.meta.filename, 'sqlite3 -version; setpriv --reuid 4321 true');
@@ -75,7 +75,7 @@ test('under the drivers, the user reaches its own databases and no others', asyn
   const on = (script: string) => sh(machines.path(0), script);
   await on(`chown app .; sqlite3 root.db 'CREATE TABLE t AS SELECT 1 AS n'; chmod 600 root.db
     install -o app -m 600 root.db app.db`);
-  machines.scripts[0] = `${machines.root}/package/bin/quorlite.js`;
+  machines.scripts[0] = machines.path(0, SCRIPT);
   machines.start(0, ['--run-as', 'app'], ['sleep', '600']);
   await logs(machines.programs[0], /Started the application/);
   await logs(machines.programs[0], /can change .* in the path of --data/);
@@ -122,7 +122,7 @@ test('the proxy and the health check reach a Unix socket, but only one of that u
   let reached = 0;
   await using _stranger = createServer((one) => one.end(`${++reached}`)).listen(socket);
   await logs(node, /Process \d+ .* listens on the application's socket \/run/);
-  await until('a failed check', async () =>
+  await poll('a failed check', async () =>
     /does not belong/.exec(await (await fetch(`${machines.url(0)}/application`)).text()),
   );
   assert.equal(reached, 0);
