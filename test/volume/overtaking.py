@@ -1,4 +1,4 @@
-"""large-commits.py MODE: makes a large commit, and prints how much other work has overtaken it."""
+"""overtaking.py MODE: makes a large commit, and prints how much other work has overtaken it."""
 import os, sqlite3, sys, threading
 
 mode = sys.argv[1]
