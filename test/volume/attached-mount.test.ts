@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 
 import { isMounted } from '../../src/volume/mount/mounts.ts';
-import { until } from '../cluster/nodes.ts';
+import { poll } from '../cluster/poll.ts';
 import { MAIN, type Program, runProgram } from '../cluster/program.ts';
 import { Machines } from '../cluster/run/machines.ts';
 import { createVolumes, volumeCommand } from './attached-machines.ts';
@@ -19,6 +19,7 @@ import {
   processTests,
   sh,
   startContainer,
+  step,
   VOLUME,
 } from './volume-test.ts';
 
@@ -60,58 +61,62 @@ function daemonsAre(count: number): Promise<unknown> {
   return holds('/', `test $(pgrep -cfx 'sleep 700') = ${count}`);
 }
 
-test('the users of one machine share a mount, and each ends by itself', async () => {
-  await using machines = await startCluster(1, ['shop']);
-  const home = machines.path(0);
-  const mount = mounterOf(machines, 0);
-  const traps = "trap 'echo reloaded' HUP; trap 'echo bye > my\\ web/last; exit 3' QUIT";
-  const web = mount(
-    ['shop', 'my web', '--stop-signal=quit'],
-    `${traps}; ${DAEMON}; echo started; while :; do sleep 0.1; done`,
-  );
-  const worker = mount(['shop', 'worker', '--wait'], `${DAEMON}; ${STAY}`);
-  await Promise.all([web, worker].map(started));
-  await endsWith(
-    mount(['shop', 'my web'], `${DAEMON}; echo job > my\\ web/a; cat worker/a; exit 9`),
-    9,
-    /^job\n(?:quorlite: Ending processes .*\n)*$/,
-  );
-  await daemonsAre(2);
-  web.signal('SIGHUP');
-  await web.prints(/reloaded/);
-  web.signal('SIGTERM');
-  await endsWith(web, 3, /reloaded\nquorlite: Ending processes .*: \d+ \(sleep\)\n$/);
-  await daemonsAre(1);
-  await assert.rejects(sh(home, 'touch my\\ web/lost'), /Read-only/);
-  assert.equal(await sh(home, 'cat worker/last'), 'bye');
-  await endsWith(volumeCommand(machines, 0, ['unmount', 'worker']), 1, /a command .* uses it/);
-  worker.signal('SIGKILL');
-  await daemonsAre(0);
-  await logs(machines.programs[0], /Unmounted a volume/);
-
-  await endsWith(mount(['shop', 'plain']), 0, /^Mounted the volume shop at/);
-  await assert.rejects(
-    sh(home, `exec 7>plain/open; ${QUORLITE} volume unmount plain; :`),
-    /plain\/open open for writing/,
-  );
-  assert.equal(
-    await sh(home, `cat plain/a; ${QUORLITE} volume unmount plain >&2; rmdir plain`),
-    'job',
-  );
-});
-
-test('serve logs the calls on an attached volume, and its status warns of host names', async () => {
+test('one machine with serve', async () => {
   await using machines = await Machines.make(1);
   const node = machines.start(0, ['--log-file-calls'], null);
-  await createVolumes(machines, ['shop']);
+  await createVolumes(machines, ['shop'], { exclude: ['cache/**'] });
   const mount = mounterOf(machines, 0);
-  await started(mount(['shop', 'shop'], `mkdir shop/größe@$(uname -n); ${STAY}`));
-  await logs(node, /"volume":"shop","call":.*größe@/);
-  await logs(node, /contains this machine's host name/);
-  const status = volumeCommand(machines, 0, ['status', '--url', machines.url(0)]);
-  await endsWith(status, 0, /größe@\S+ has the host name.* container with a fixed/);
-  const doctor = await runProgram(['doctor', 'cluster', '--url', machines.url(0)]);
-  assert.match(doctor.stdout, /A file of the volume shop has the host name/);
+
+  await step('the users of one machine share a mount, and each ends by itself', async () => {
+    const home = machines.path(0);
+    const traps = "trap 'echo reloaded' HUP; trap 'echo bye > my\\ web/last; exit 3' QUIT";
+    const web = mount(
+      ['shop', 'my web', '--stop-signal=quit'],
+      `${traps}; ${DAEMON}; echo started; while :; do sleep 0.1; done`,
+    );
+    const worker = mount(['shop', 'worker', '--wait'], `${DAEMON}; ${STAY}`);
+    await Promise.all([web, worker].map(started));
+    await endsWith(
+      mount(['shop', 'my web'], `${DAEMON}; echo job > my\\ web/a; cat worker/a; exit 9`),
+      9,
+      /^job\n(?:quorlite: Ending processes .*\n)*$/,
+    );
+    await daemonsAre(2);
+    web.signal('SIGHUP');
+    await web.prints(/reloaded/);
+    web.signal('SIGTERM');
+    await endsWith(web, 3, /reloaded\nquorlite: Ending processes .*: \d+ \(sleep\)\n$/);
+    await daemonsAre(1);
+    await assert.rejects(sh(home, 'touch my\\ web/lost'), /Read-only/);
+    assert.equal(await sh(home, 'cat worker/last'), 'bye');
+    await endsWith(volumeCommand(machines, 0, ['unmount', 'worker']), 1, /a command .* uses it/);
+    worker.signal('SIGKILL');
+    await daemonsAre(0);
+    await logs(machines.programs[0], /Unmounted a volume/);
+
+    await endsWith(mount(['shop', 'plain']), 0, /^Mounted the volume shop at/);
+    await assert.rejects(
+      sh(home, `exec 7>plain/open; ${QUORLITE} volume unmount plain; :`),
+      /plain\/open open for writing/,
+    );
+    assert.equal(
+      await sh(home, `cat plain/a; ${QUORLITE} volume unmount plain >&2; rmdir plain`),
+      'job',
+    );
+  });
+
+  await step(
+    'serve logs the calls on an attached volume, and its status warns of host names',
+    async () => {
+      await started(mount(['shop', 'shop'], `mkdir shop/größe@$(uname -n); ${STAY}`));
+      await logs(node, /"volume":"shop","call":.*größe@/);
+      await logs(node, /contains this machine's host name/);
+      const status = volumeCommand(machines, 0, ['status', '--url', machines.url(0)]);
+      await endsWith(status, 0, /größe@\S+ has the host name.* container with a fixed/);
+      const doctor = await runProgram(['doctor', 'cluster', '--url', machines.url(0)]);
+      assert.match(doctor.stdout, /A file of the volume shop has the host name/);
+    },
+  );
 });
 
 test('a node of run mounts beside its application, and refuses unfit folders', async () => {
@@ -229,7 +234,7 @@ test('no waiting call fails: known users are killed, and the calls of others han
   command.signal('SIGCONT');
   await endsWith(command, 75, /lost the volume/);
   for (const at of [0, 1]) machines.start(at, [], null);
-  await until('the removal of dead mounts', () => !isMounted(`${home}/wiki`) || null);
+  await poll('the removal of dead mounts', () => !isMounted(`${home}/wiki`) || null);
   // The sweeps of the dead mounts go on, and must spare the new command.
   await endsWith(mount(['wiki', 'wiki', '--wait'], 'sleep 1; touch wiki/new'), 0, /^/);
   assert.equal(existsSync(`${home}/returned`), false);
@@ -242,6 +247,7 @@ test("a node without root mounts only for its own user's commands", async () => 
   const home = machines.path(0);
   const quorlite = await giveToNobody(machines);
   await sh(home, `${quorlite} serve >log 2>&1 &`);
+  await holds(home, 'grep -q serves log');
   await holds(home, `${quorlite} volume create shop`);
   const mount = `${quorlite} volume mount shop shop`;
   assert.equal(await sh(home, `${mount} -- sh -c 'echo 1 > shop/a'; ${mount} -- cat shop/a`), '1');

@@ -7,9 +7,11 @@ import { hostname, tmpdir } from 'node:os';
 import { layoutOf } from '../../src/volume/mount/source-access.ts';
 import { filesUnder } from '../../src/volume/mount/source-files.ts';
 import { until } from '../cluster/nodes.ts';
+import { poll } from '../cluster/poll.ts';
 import { runProgram } from '../cluster/program.ts';
 import { Machines } from '../cluster/run/machines.ts';
 import { ACCESS_TOOLS, describeAccess, readersOf, SHARED_KEY } from './access.ts';
+import { runHere } from './commands.ts';
 import { IDLE, listed, logs, nextStart, sh, VOLUME, volumeTests } from './volume-test.ts';
 
 const test = volumeTests(import.meta.filename, `${ACCESS_TOOLS}; sqlite3 -version`);
@@ -45,13 +47,13 @@ test('directories, attributes and ACLs survive a move, a failover and the way ba
   assert.equal(await describeAccess(machines.path(next, 'data')), replicated);
 
   const latest = ['volume', 'export', `${machines.root}/archived`, '--from', archive];
-  await until('the archive', async () => (await runProgram(latest)).code === 0 || null);
+  await poll('the archive', async () => (await runHere(latest)).code === 0 || null);
   assert.equal(await describeAccess(`${machines.root}/archived`), replicated);
 
   const at = ['--at', await sh('/', 'sleep 1; date -u +%FT%T.%3NZ; sleep 1')];
   const url = ['--url', machines.url(next)];
   await sh(machines.path(next, 'data'), 'setfacl -Rb .; setfattr -x user.mime key');
-  const restored = await runProgram(['volume', 'restore', ...at, ...url]);
+  const restored = await runHere(['volume', 'restore', ...at, ...url]);
   assert.equal(restored.code, 0, restored.stderr);
   assert.equal(await describeAccess(machines.path(await nextStart(machines), 'data')), replicated);
 
@@ -59,7 +61,7 @@ test('directories, attributes and ACLs survive a move, a failover and the way ba
   const sources = { present: url, past: [...url, ...at] };
   for (const [name, source] of Object.entries(sources)) {
     const target = `${machines.root}/out/${name}`;
-    const { code, stderr } = await runProgram(['volume', 'export', target, ...source]);
+    const { code, stderr } = await runHere(['volume', 'export', target, ...source]);
     assert.equal(code, 0, stderr);
     assert.equal(await describeAccess(target), replicated);
   }

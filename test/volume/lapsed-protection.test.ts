@@ -6,8 +6,9 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import type { Problem } from '../../src/base/pure/problems/problem.ts';
 import { until } from '../cluster/nodes.ts';
-import { runProgram } from '../cluster/program.ts';
+import { poll } from '../cluster/poll.ts';
 import { Machines } from '../cluster/run/machines.ts';
+import { runHere } from './commands.ts';
 import { IDLE, logs, nextStart, processTests, sh, VOLUME } from './volume-test.ts';
 
 const test = processTests(import.meta.filename, 'command -v sqlite3');
@@ -69,7 +70,7 @@ test('four lapses of protection are seen from another node, and outlast a restar
 
   for (const kind of ['sink-loss', 'queued-write-failed', 'queued-write-discarded'])
     assert.match(await quorlite(`dismiss ${kind}`, url), /^0 Dismissed/);
-  await until('the end of the losses', async () =>
+  await poll('the end of the losses', async () =>
     /^0(?!.*(lost changes|queue|neither a journal))/.exec(
       await quorlite('status', machines.url(2)),
     ),
@@ -135,6 +136,6 @@ async function untilListed(
 
 /** Returns the exit code and the output, on one line. */
 async function quorlite(command: string, url: string): Promise<string> {
-  const { code, stdout, stderr } = await runProgram([...command.split(' '), '--url', url]);
+  const { code, stdout, stderr } = await runHere([...command.split(' '), '--url', url]);
   return `${code} ${stdout}${stderr}`.replaceAll(/\s+/g, ' ');
 }

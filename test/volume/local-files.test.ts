@@ -4,10 +4,11 @@ import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
 
 import type { UnprotectedFile } from '../../src/base/pure/application-report.ts';
-import { until } from '../cluster/nodes.ts';
+import { poll } from '../cluster/poll.ts';
 import { runProgram } from '../cluster/program.ts';
 import { Machines } from '../cluster/run/machines.ts';
 import { createVolumes, untilReady, volumeCommand } from './attached-machines.ts';
+import { runHere } from './commands.ts';
 import {
   holds,
   IDLE,
@@ -33,13 +34,13 @@ async function reports(machines: Machines, ...expected: string[]): Promise<void>
     );
     return isDeepStrictEqual(seen.sort(), expected) || null;
   };
-  await until('the reports', look, 90_000).catch((cause: unknown) => {
+  await poll('the reports', look, 90_000).catch((cause: unknown) => {
     throw new Error(`The node reports: ${seen.join(', ')}`, { cause });
   });
 }
 
 async function ask(machines: Machines, ...words: string[]): Promise<string> {
-  const { code, stdout, stderr } = await runProgram([...words, '--url', machines.url(0)]);
+  const { code, stdout, stderr } = await runHere([...words, '--url', machines.url(0)]);
   assert.equal(code, 0, stderr);
   return stdout;
 }
@@ -72,7 +73,7 @@ test('an attached volume empties its caches, and reports what else stays local',
   await reports(machines, 'error /in/db', 'warning /dev', 'warning shop/logs/old');
   await logs(machines.programs[0], /"error".*\/in\/db.*do not reach the volume shop/);
   for (const words of [['status'], ['doctor', 'cluster']]) {
-    const { stdout } = await runProgram([...words, '--url', machines.url(0)]);
+    const { stdout } = await runHere([...words, '--url', machines.url(0)]);
     assert.match(stdout, /error.*\/in\/db is not protected/i);
     assert.match(stdout, /^(?=.*logs\/old).*may be outdated/m);
   }

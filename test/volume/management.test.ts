@@ -1,17 +1,19 @@
 // Tier: long
 
 import assert from 'node:assert/strict';
-import { openSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 
 import { openFolder } from '../../src/cli/volume/folder-source.ts';
+import { readMountTable } from '../../src/process/mount-table.ts';
 import { encodeUpload } from '../../src/volume/service/manage/upload.ts';
 import type { VolumesStatus } from '../../src/volume/service/reports.ts';
-import { until } from '../cluster/nodes.ts';
-import { Program } from '../cluster/program.ts';
+import { poll } from '../cluster/poll.ts';
+import { runProgram } from '../cluster/program.ts';
 import { Machines } from '../cluster/run/machines.ts';
 import { createVolumes } from './attached-machines.ts';
-import { describe, IDLE, nextStart, processTests, sh, VOLUME } from './volume-test.ts';
+import { says } from './commands.ts';
+import { describe, IDLE, nextStart, processTests, sh, step, VOLUME } from './volume-test.ts';
 
 const test = processTests(
   import.meta.filename,
@@ -25,25 +27,22 @@ const FILES = `mkdir -p from/files/é from/cache; cd from; echo 1 > cache/local
   test -s app.db-wal; cd files; head -c 3000000 /dev/urandom > é/large; ln é/large link; : > empty
   echo 2 > é.txt; ln -s é/large symlink; chown 12:34 link; setfacl -m u:56:r é.txt; mkfifo pipe`;
 
-/** Runs `quorlite` on the first machine, and checks its exit code and output, as `0: text`. */
-async function says(machines: Machines, words: string, expected = /^0: /): Promise<string> {
-  const env = { ...process.env, QUORLITE_URL: machines.url(0) };
-  await using program = new Program(words.split(' '), '', { cwd: machines.path(0), env });
-  const { code, stdout, stderr } = await program.ended();
-  assert.match(`${code}: ${stdout}${stderr}`, expected);
-  return stdout;
+async function volumesOf(machines: Machines): Promise<VolumesStatus['volumes']> {
+  const response = await fetch(`${machines.url(0)}/volumes`);
+  return ((await response.json()) as VolumesStatus).volumes;
 }
 
-async function startAlone(...flags: string[]): Promise<Machines> {
-  const machines = await Machines.make(1);
-  machines.start(0, flags, null);
-  await createVolumes(machines, []);
-  return machines;
+/** Drops the volumes, and removes the folders that a case has made. */
+async function clear(machines: Machines): Promise<void> {
+  const isInUse = readMountTable('self').some(({ point }) => point === machines.path(0, 'mount'));
+  if (isInUse) await says(machines, 'volume unmount mount');
+  for (const { volume } of await volumesOf(machines)) await says(machines, `volume drop ${volume}`);
+  await sh(machines.path(0), 'rm -rf from mount out');
 }
 
 function whenListed(machines: Machines, expected: string): Promise<unknown> {
-  return until(`the list "${expected}"`, async () => {
-    const { volumes } = (await (await fetch(`${machines.url(0)}/volumes`)).json()) as VolumesStatus;
+  return poll(`the list "${expected}"`, async () => {
+    const volumes = await volumesOf(machines);
     return volumes.map(({ volume, state }) => `${volume} ${state}`).join() === expected || null;
   });
 }
@@ -100,62 +99,168 @@ test('a folder survives its upload, a drop, a fork and the loss of the cluster',
   assert.equal((await db.database('back.app').query<{ n: number }>('SELECT n FROM t'))[0]?.n, 7);
 });
 
-test('a folder that is in use, changes or is too large makes no volume', async () => {
-  await using machines = await startAlone();
-  const home = machines.path(0);
-  await sh(home, 'mkdir sparse; truncate -s 40000000 sparse/a');
-  await says(machines, 'volume create shop --from sparse --max-size 1MiB', /^1: .*Raise --max/s);
-  await whenListed(machines, '');
-  await sh(home, 'mkdir from; echo 1 > from/a; head -c 40000000 /dev/urandom > from/b');
-  await says(machines, 'volume create shop --from from --max-size 1MiB', /^1: .*Raise --max-size/);
-  await whenListed(machines, '');
+test('the commands that manage attached volumes', async () => {
+  await using machines = await Machines.make(1);
+  machines.start(0, [], null);
+  await createVolumes(machines, []);
+  const alone = (name: string, scenario: () => Promise<void>): Promise<void> =>
+    step(name, () => clear(machines).then(scenario));
 
-  const { entries } = await openFolder(`${home}/from`, {}, (text) => assert.fail(text));
-  async function* changing(): typeof entries {
-    for await (const entry of entries) {
-      if (entry.path === 'b') {
-        await whenListed(machines, 'shop unfinished');
-        await says(machines, 'volume mount shop mount', /^[12]: .*creation has not finished/);
-        await sh(home, 'echo 2 > from/a');
+  await alone('a folder that is in use, changes or is too large makes no volume', async () => {
+    const home = machines.path(0);
+    await sh(home, 'mkdir sparse; truncate -s 40000000 sparse/a');
+    await says(machines, 'volume create shop --from sparse --max-size 1MiB', /^1: .*Raise --max/s);
+    await whenListed(machines, '');
+    await sh(home, 'mkdir from; echo 1 > from/a; head -c 40000000 /dev/urandom > from/b');
+    await says(
+      machines,
+      'volume create shop --from from --max-size 1MiB',
+      /^1: .*Raise --max-size/,
+    );
+    await whenListed(machines, '');
+
+    const { entries } = await openFolder(`${home}/from`, {}, (text) => assert.fail(text));
+    async function* changing(): typeof entries {
+      for await (const entry of entries) {
+        if (entry.path === 'b') {
+          await whenListed(machines, 'shop unfinished');
+          await says(machines, 'volume mount shop mount', /^[12]: .*creation has not finished/);
+          await sh(home, 'echo 2 > from/a');
+        }
+        yield entry;
       }
-      yield entry;
     }
-  }
-  const body = encodeUpload({ volume: 'shop' }, changing());
-  await assert.rejects(
-    fetch(`${machines.url(0)}/volumes/upload`, { method: 'POST', body, duplex: 'half' }),
-    ({ cause }: Error) => String(cause).includes('changed while it was read'),
+    const body = encodeUpload({ volume: 'shop' }, changing());
+    await assert.rejects(
+      fetch(`${machines.url(0)}/volumes/upload`, { method: 'POST', body, duplex: 'half' }),
+      ({ cause }: Error) => String(cause).includes('changed while it was read'),
+    );
+    await whenListed(machines, '');
+
+    await says(machines, 'volume create shop --from mount', /^[12]: .*its files are in a volume/);
+    await using _writer = await open(`${home}/from/a`, 'a');
+    const { code, stdout, stderr } = await runProgram([
+      'volume',
+      'create',
+      'shop',
+      '--from',
+      `${home}/from`,
+      '--url',
+      machines.url(0),
+    ]);
+    assert.match(`${code}: ${stdout}${stderr}`, /^[12]: .*open for writing/);
+  });
+
+  await alone('dropped volumes without excluded files leave no folders on the node', async () => {
+    for (const name of ['monday', 'daily', 'daily']) {
+      await createVolumes(machines, [name]);
+      await says(machines, `volume mount ${name} mount -- touch mount/file`);
+      await says(machines, `volume drop ${name}`);
+    }
+    assert.equal(await sh(machines.path(0), 'ls -A quorlite-data/volumes'), '');
+  });
+
+  await alone('an interrupted export makes no volume', async () => {
+    await sh(machines.path(0), 'mkdir -p from/QUORLITE-EXPORT-UNFINISHED');
+    await says(machines, 'volume create shop --from from', /^[12]: .*export that has not finished/);
+  });
+
+  await alone('a copy names the links that still lead to its original', async () => {
+    await sh(
+      machines.path(0),
+      `mkdir -p from/d; cd from; ln -s "$PWD/d" absolute
+       ln -s ../../from d/up; ln -s ../d d/within`,
+    );
+    const warned = /^0: (?!.*d\/within).*leads out.*\/absolute".*leads out.*\/d\/up"/s;
+    await says(machines, 'volume create shop --from from', warned);
+    await says(machines, 'volume fork shop copy', warned);
+    await says(machines, 'volume export --volume shop out', /^0: .*export: absolute, d\/up$/ms);
+  });
+
+  await alone('files with the names of our own marks move in and out', async () => {
+    const names = 'QUORLITE-EXPORT-UNFINISHED QUORLITE-VOLUME.txt .before-quorlite-notes';
+    const run = (script: string) => sh(machines.path(0), script);
+    await run(`mkdir -p from/lost+found/a out/lost+found; cd from; echo own | tee ${names}`);
+    await says(machines, 'volume create shop --from from', /^0: .*reserved.*lost\+found/s);
+    await says(machines, 'volume mount shop mount -- mkdir -p mount/lost+found/a');
+    await says(machines, 'volume export out');
+    await run('diff -r from out; mkdir -p used/lost+found/b');
+    await says(machines, 'volume export used', /^1: .*lost\+found of the volume is exported as/s);
+    await run('test -d used/lost+found/b; test -d used/lost+found-*/a');
+  });
+
+  await alone('each command takes the name first, and a single argument stays a path', async () => {
+    await says(machines, 'volume create shop');
+    await says(machines, 'volume mount shop mount -- mkdir -p mount/shop/inner');
+    await says(machines, 'volume ls shop', /^0: (?=.*as in: shop \/\n).* shop\/inner\/\n/s);
+    await says(machines, 'volume fork shop _büro');
+    await says(machines, 'volume ls shop /', /^0: directory .* shop\/\n$/);
+    await says(machines, 'volume mount _büro mount');
+    await sh(machines.path(0), "sqlite3 mount/app.db 'CREATE TABLE t (n)'");
+    const at = await now();
+    await sh(machines.path(0), 'echo text > mount/file');
+    await says(machines, 'volume unmount shop mount', /^1: .*has the volume _büro, not shop/);
+    await says(machines, 'volume unmount _büro mount');
+    await says(machines, 'volume cat _büro file', /^0: text/);
+    await says(machines, `volume diff _büro / --at ${at}`, /^0: .*added [^\n]* file\n$/s);
+    await says(machines, 'volume export _büro out', /Exported 2 files of the volume _büro to out/);
+    for (const verb of ['status', 'compact'])
+      assert.doesNotMatch(await says(machines, `volume ${verb} shop`, /^0: .*volume shop/), /büro/);
+  });
+
+  await alone('a size limit refuses growth, and still lets files and rows be deleted', async () => {
+    const mount = machines.path(0, 'mount');
+    await createVolumes(machines, ['shop']);
+    await says(machines, 'volume set shop --max-size 4MiB --owner 5:6', /^0: .*only the top/s);
+    await says(machines, 'volume mount shop mount');
+    assert.equal(
+      await sh(mount, 'stat -c %u:%g .; echo $(df -k --output=size . | tail -1)'),
+      '5:6\n4096',
+    );
+    const insert = (bytes: number): string => `'INSERT INTO t VALUES (randomblob(${bytes}))'`;
+    await sh(
+      mount,
+      `for mode in wal delete; do
+       sqlite3 $mode.db "PRAGMA journal_mode = $mode; CREATE TABLE t (a)" ${insert(1e6)}; done`,
+    );
+    await assert.rejects(sh(mount, 'head -c 3000000 /dev/urandom > file'), /No space left/);
+    await assert.rejects(sh(mount, 'truncate -s 5M file'), /No space left/);
+    for (const file of ['wal.db', 'delete.db']) {
+      await assert.rejects(sh(mount, `sqlite3 ${file} ${insert(1e5)}`), /disk is full/);
+      const reuse = `sqlite3 ${file} 'DELETE FROM t' ${insert(9e5)} 'PRAGMA integrity_check'`;
+      assert.equal(await sh(mount, reuse), 'ok');
+    }
+    await says(
+      machines,
+      'status',
+      /Volumes: +1, 1 mounted.*shop is at (?:99|100) % of its limit on size/s,
+    );
+    await sh(mount, 'rm wal.db; head -c 900000 /dev/urandom > second');
+    await says(machines, 'volume set shop --max-size 0');
+    await sh(mount, 'head -c 5000000 /dev/urandom > file');
+  });
+
+  await alone(
+    'a new volume does not get the excluded files of a dropped one with its name',
+    async () => {
+      await createVolumes(machines, ['shop'], { exclude: ['key'] });
+      await says(machines, 'volume list', /free +- +0 B/);
+      await says(machines, 'volume mount shop mount -- truncate -s 9 mount/key mount/file');
+      await says(machines, 'volume list', /free +- +9 B/);
+      const [, undo] = (await says(machines, 'volume drop shop')).trim().split('quorlite ');
+      await createVolumes(machines, ['shop'], { exclude: ['key'] });
+      await says(machines, 'volume mount shop mount -- test ! -e mount/key');
+      await says(machines, 'volume drop shop');
+      await says(machines, String(undo));
+      await says(machines, 'volume mount shop mount -- test -e mount/key');
+      await says(machines, 'volume drop shop');
+      machines.programs[0]?.signal('SIGTERM');
+      await machines.programs[0]?.ended();
+      machines.start(0, ['--volume', 'data=shop', '--exclude', 'data/key'], IDLE);
+      await nextStart(machines);
+      assert.equal(await sh(machines.path(0), 'ls data'), '');
+    },
   );
-  await whenListed(machines, '');
-
-  await says(machines, 'volume create shop --from mount', /^[12]: .*its files are in a volume/);
-  openSync(`${home}/from/a`, 'a');
-  await says(machines, 'volume create shop --from from', /^[12]: .*open for writing/);
-});
-
-test('a copy names the links that still lead to its original', async () => {
-  await using machines = await startAlone();
-  await sh(
-    machines.path(0),
-    'mkdir -p from/d; cd from; ln -s "$PWD/d" absolute; ln -s ../../from d/up; ln -s ../d d/within',
-  );
-  const warned = /^0: (?!.*d\/within).*leads out.*\/absolute".*leads out.*\/d\/up"/s;
-  await says(machines, 'volume create shop --from from', warned);
-  await says(machines, 'volume fork shop copy', warned);
-  await says(machines, 'volume export --volume shop out', /^0: .*export: absolute, d\/up$/ms);
-});
-
-test('files with the names of our own marks move in and out', async () => {
-  await using machines = await startAlone();
-  const names = 'QUORLITE-EXPORT-UNFINISHED QUORLITE-VOLUME.txt .before-quorlite-notes';
-  const run = (script: string) => sh(machines.path(0), script);
-  await run(`mkdir -p from/lost+found/a out/lost+found; cd from; echo own | tee ${names}`);
-  await says(machines, 'volume create shop --from from', /^0: .*reserved.*lost\+found/s);
-  await says(machines, 'volume mount shop mount -- mkdir -p mount/lost+found/a');
-  await says(machines, 'volume export out');
-  await run('diff -r from out; mkdir -p used/lost+found/b');
-  await says(machines, 'volume export used', /^1: .*lost\+found of the volume is exported as/s);
-  await run('test -d used/lost+found/b; test -d used/lost+found-*/a');
 });
 
 test('every command that takes a moment takes a log index', async () => {
@@ -175,100 +280,11 @@ test('every command that takes a moment takes a log index', async () => {
   assert.equal((await says(machines, `volume cat file ${at}`)).length, 3);
   await says(machines, `volume export out ${at}`, /Exported 1 file/);
   const archived = `volume export archived --from ${archive} ${at}`;
-  await until('the upload', () => says(machines, archived, /Exported 1 file/).catch(() => null));
+  await poll('the upload', () => says(machines, archived, /Exported 1 file/).catch(() => null));
   await says(machines, `volume fork shop copy ${at}`);
   await says(machines, `volume restore --volume shop ${at}`);
   for (const volume of ['shop', 'copy'])
     await says(machines, `volume ls --volume ${volume}`, /^0: .*file/s);
-});
-
-test('each command takes the name first, and a single argument stays a path', async () => {
-  await using machines = await startAlone();
-  await says(machines, 'volume create shop');
-  await says(machines, 'volume mount shop mount -- mkdir -p mount/shop/inner');
-  await says(machines, 'volume ls shop', /^0: (?=.*as in: shop \/\n).* shop\/inner\/\n/s);
-  await says(machines, 'volume fork shop _büro');
-  await says(machines, 'volume ls shop /', /^0: directory .* shop\/\n$/);
-  await says(machines, 'volume mount _büro mount');
-  await sh(machines.path(0), "sqlite3 mount/app.db 'CREATE TABLE t (n)'");
-  const at = await now();
-  await sh(machines.path(0), 'echo text > mount/file');
-  await says(machines, 'volume unmount shop mount', /^1: .*has the volume _büro, not shop/);
-  await says(machines, 'volume unmount _büro mount');
-  await says(machines, 'volume cat _büro file', /^0: text/);
-  await says(machines, `volume diff _büro / --at ${at}`, /^0: .*added [^\n]* file\n$/s);
-  await says(machines, 'volume export _büro out', /Exported 2 files of the volume _büro to out/);
-  for (const verb of ['status', 'compact'])
-    assert.doesNotMatch(await says(machines, `volume ${verb} shop`, /^0: .*volume shop/), /büro/);
-});
-
-test('an interrupted export makes no volume', async () => {
-  await using machines = await startAlone();
-  await sh(machines.path(0), 'mkdir -p from/QUORLITE-EXPORT-UNFINISHED');
-  await says(machines, 'volume create shop --from from', /^[12]: .*export that has not finished/);
-});
-
-test('a new volume does not get the excluded files of a dropped one with its name', async () => {
-  await using machines = await startAlone();
-  await createVolumes(machines, ['shop'], { exclude: ['key'] });
-  await says(machines, 'volume list', /free +- +0 B/);
-  await says(machines, 'volume mount shop mount -- truncate -s 9 mount/key mount/file');
-  await says(machines, 'volume list', /free +- +9 B/);
-  const [, undo] = (await says(machines, 'volume drop shop')).trim().split('quorlite ');
-  await createVolumes(machines, ['shop'], { exclude: ['key'] });
-  await says(machines, 'volume mount shop mount -- test ! -e mount/key');
-  await says(machines, 'volume drop shop');
-  await says(machines, String(undo));
-  await says(machines, 'volume mount shop mount -- test -e mount/key');
-  await says(machines, 'volume drop shop');
-  machines.programs[0]?.signal('SIGTERM');
-  await machines.programs[0]?.ended();
-  machines.start(0, ['--volume', 'data=shop', '--exclude', 'data/key'], IDLE);
-  await nextStart(machines);
-  assert.equal(await sh(machines.path(0), 'ls data'), '');
-});
-
-test('dropped volumes without excluded files leave no folders on the node', async () => {
-  await using machines = await startAlone();
-  for (const name of ['monday', 'daily', 'daily']) {
-    await createVolumes(machines, [name]);
-    await says(machines, `volume mount ${name} mount -- touch mount/file`);
-    await says(machines, `volume drop ${name}`);
-  }
-  assert.equal(await sh(machines.path(0), 'ls -A quorlite-data/volumes'), '');
-});
-
-test('a size limit refuses growth, and still lets files and rows be deleted', async () => {
-  await using machines = await startAlone();
-  const mount = machines.path(0, 'mount');
-  await createVolumes(machines, ['shop']);
-  await says(machines, 'volume set shop --max-size 4MiB --owner 5:6', /^0: .*only the top/s);
-  await says(machines, 'volume mount shop mount');
-  assert.equal(
-    await sh(mount, 'stat -c %u:%g .; echo $(df -k --output=size . | tail -1)'),
-    '5:6\n4096',
-  );
-  const insert = (bytes: number): string => `'INSERT INTO t VALUES (randomblob(${bytes}))'`;
-  await sh(
-    mount,
-    `for mode in wal delete; do
-       sqlite3 $mode.db "PRAGMA journal_mode = $mode; CREATE TABLE t (a)" ${insert(1e6)}; done`,
-  );
-  await assert.rejects(sh(mount, 'head -c 3000000 /dev/urandom > file'), /No space left/);
-  await assert.rejects(sh(mount, 'truncate -s 5M file'), /No space left/);
-  for (const file of ['wal.db', 'delete.db']) {
-    await assert.rejects(sh(mount, `sqlite3 ${file} ${insert(1e5)}`), /disk is full/);
-    const reuse = `sqlite3 ${file} 'DELETE FROM t' ${insert(9e5)} 'PRAGMA integrity_check'`;
-    assert.equal(await sh(mount, reuse), 'ok');
-  }
-  await says(
-    machines,
-    'status',
-    /Volumes: +1, 1 mounted.*shop is at (?:99|100) % of its limit on size/s,
-  );
-  await sh(mount, 'rm wal.db; head -c 900000 /dev/urandom > second');
-  await says(machines, 'volume set shop --max-size 0');
-  await sh(mount, 'head -c 5000000 /dev/urandom > file');
 });
 
 test('a restore takes back one application, and the others go on', async () => {

@@ -4,9 +4,9 @@ import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 
-import { until } from '../cluster/nodes.ts';
-import { runProgram } from '../cluster/program.ts';
+import { poll } from '../cluster/poll.ts';
 import { Machines } from '../cluster/run/machines.ts';
+import { runHere } from './commands.ts';
 import { describe, IDLE, listed, logs, nextStart, sh, VOLUME, volumeTests } from './volume-test.ts';
 
 const test = volumeTests(import.meta.filename, 'sqlite3 -version');
@@ -130,8 +130,8 @@ test('no program goes on writing to the folder below a volume', async () => {
   await logs(node, /uploads.*leads out of its volume/);
   const losses = await listed(machines, 'move-in-incomplete', 2);
   assert.match(JSON.stringify(losses), /^(?=.*is reserved.*lost\+found).*targets of 1 link/);
-  await until('the dismissal', async () => {
-    await runProgram(['dismiss', 'move-in-incomplete', '--url', machines.url(0)]);
+  await poll('the dismissal', async () => {
+    await runHere(['dismiss', 'move-in-incomplete', '--url', machines.url(0)]);
     const left = await (await fetch(`${machines.url(0)}/problems`)).text();
     return !left.includes('move-in-incomplete') || null;
   });

@@ -2,23 +2,14 @@
 
 import assert from 'node:assert/strict';
 
-import { Program } from '../cluster/program.ts';
 import { Machines } from '../cluster/run/machines.ts';
 import { createVolumes } from './attached-machines.ts';
+import { says } from './commands.ts';
 import { processTests, sh } from './volume-test.ts';
 
 const test = processTests(import.meta.filename, 'sqlite3 -version');
 
 const REFUSAL = /^1: .*needs \d+ MiB on node m0, which has room for \d+ MiB/;
-
-/** Runs `quorlite`, and checks its exit code and output, as `0: text`. */
-async function says(machines: Machines, words: string, expected = /^0: /): Promise<void> {
-  const env = { ...process.env, QUORLITE_URL: machines.url(0) };
-  await using program = new Program(words.split(' '), '', { cwd: machines.path(0), env });
-  const { code, stdout, stderr } = await program.ended();
-  const said = `${code}: ${stdout}${stderr}`;
-  assert.match(said, expected, `${words}\n${said}\n${machines.programs[0]?.stderr}`);
-}
 
 /** Starts a node on a disk of its own, and mounts the volume `v` at `mount`. */
 async function start(machines: Machines, mebibytes: number): Promise<string> {

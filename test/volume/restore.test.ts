@@ -5,8 +5,10 @@ import { existsSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 
 import { until } from '../cluster/nodes.ts';
+import { poll } from '../cluster/poll.ts';
 import { Program } from '../cluster/program.ts';
 import { Machines } from '../cluster/run/machines.ts';
+import { quorlite } from './commands.ts';
 import { IDLE, logs, nextStart, sh, VOLUME, volumeTests } from './volume-test.ts';
 
 const test = volumeTests(import.meta.filename, 'sqlite3 -version');
@@ -40,16 +42,9 @@ async function now(): Promise<string> {
   return time;
 }
 
-function start(machines: Machines, words: readonly string[], at = 0): Program {
-  const env = { ...process.env, QUORLITE_URL: machines.url(at) };
-  return new Program(['volume', ...words], '', { cwd: machines.root, env });
-}
-
 /** Runs `quorlite volume`, and returns its exit code and its output. */
-async function volume(machines: Machines, ...words: string[]): Promise<string> {
-  await using program = start(machines, words);
-  const { code, stdout, stderr } = await program.ended();
-  return `${code}: ${stdout}${stderr}`;
+function volume(machines: Machines, ...words: string[]): Promise<string> {
+  return quorlite(machines, 'volume', ...words);
 }
 
 test('a restore takes all volumes back, and can be undone', async () => {
@@ -93,13 +88,13 @@ test('a restore takes all volumes back, and can be undone', async () => {
   await nextStart(machines);
   assert.deepEqual(await contents(), before);
   const expected = 'a,b,gone,main,quorlite-volume-data,quorlite-volume-more';
-  await until('the names', async () => (await names()) === expected || null);
+  await poll('the names', async () => (await names()) === expected || null);
   const rowOfA = () =>
     db
       .database('a')
       .get('SELECT n FROM t')
       .catch(() => null);
-  await until('the name a', async () => (await rowOfA())?.['n'] === 'a' || null);
+  await poll('the name a', async () => (await rowOfA())?.['n'] === 'a' || null);
 
   assert.match(await volume(machines, 'restore', '--undo'), /^0: /);
   await nextStart(machines);
@@ -122,7 +117,7 @@ test('a restore ends without its client and its leader', async () => {
   const at = await now();
   const before = await contentOf(data);
   await sh(data, MISTAKE);
-  await using client = start(machines, ['restore', '--at', at]);
+  await using client = new Program(['volume', 'restore', '--at', at, '--url', machines.url(0)]);
   const leader = await until(
     'the restore',
     () => nodes.find(({ stderr }) => stderr.includes('Preparing a restore')) ?? null,
@@ -133,7 +128,6 @@ test('a restore ends without its client and its leader', async () => {
     .filter((one) => nodes[one] !== leader)
     .map((one) => machines.path(one, 'data'));
   const restored = async (): Promise<string | null> => {
-    await delay(100);
     for (const folder of folders) {
       const content = await sh(folder, 'test -d docs')
         .then(() => contentOf(folder))
@@ -142,7 +136,7 @@ test('a restore ends without its client and its leader', async () => {
     }
     return null;
   };
-  const found = await until('the restored files', restored, 180_000).catch((cause: unknown) => {
+  const found = await poll('the restored files', restored, 180_000).catch((cause: unknown) => {
     throw new Error(nodes.map(({ stderr }) => stderr.slice(-5000)).join('\n'), { cause });
   });
   assert.equal(found, before);
@@ -151,7 +145,7 @@ test('a restore ends without its client and its leader', async () => {
   const isStandby = (one: number) =>
     nodes[one] !== leader && !existsSync(machines.path(one, 'data/docs'));
   await using db = machines.client([0, 1, 2].find(isStandby));
-  await until('the load', () =>
+  await poll('the load', () =>
     db.databases.restore('quorlite-volume-data', { at: new Date(), force: true }).catch(() => null),
   );
 });
@@ -176,7 +170,7 @@ test('an export gives an earlier moment, one path, and an archive without a clus
   await exported('--at', at, '--path', './docs/é');
   assert.equal(await sh(machines.root, 'find out; cat out/*/*'), 'out\nout/docs\nout/docs/é\n1');
   assert.match(await volume(machines, 'export', 'none', '--path', 'docs'), /^1: .*has no docs/);
-  await until(
+  await poll(
     'the archive',
     async () => (await exported('--from', archive).catch(() => null)) === after || null,
   );
@@ -212,7 +206,7 @@ test('a gap in the past of one database decides nothing for the other files', as
     return /log\.db.*--allow-earlier/.test(said) ? 'needs the option' : said;
   };
   const archived = (numbers: string): Promise<boolean> =>
-    until('the archive', async () => (await exported('--from', archive)) === numbers || null);
+    poll('the archive', async () => (await exported('--from', archive)) === numbers || null);
   await write(1, 1);
   await archived('1\n1');
   await sh(machines.root, 'mv archive away; touch archive');

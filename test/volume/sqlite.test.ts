@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 
 import { Machines } from '../cluster/run/machines.ts';
-import { IDLE, nextStart, sh, VOLUME, volumeTests } from './volume-test.ts';
+import { IDLE, nextStart, sh, step, VOLUME, volumeTests } from './volume-test.ts';
 
 const test = volumeTests(import.meta.filename, 'sqlite3 -version; python3 -V');
 
@@ -35,25 +35,48 @@ async function oneMachine(flags: readonly string[] = []) {
   return Object.assign(machines, { restart, folder: machines.path(0, 'data') });
 }
 
-test('commits that follow the rollback of a large savepoint survive', async () => {
+test('saves survive the death of their node', async () => {
   await using node = await oneMachine();
-  // The commit ends before the first overwritten frame, or goes on beyond it.
-  const rowsAfter = [1, 30, 200];
-  for (const rows of rowsAfter)
-    await python(
-      node.folder,
-      `
+
+  await step('commits that follow the rollback of a large savepoint survive', async () => {
+    // The commit ends before the first overwritten frame, or goes on beyond it.
+    const rowsAfter = [1, 30, 200];
+    for (const rows of rowsAfter)
+      await python(
+        node.folder,
+        `
 db = run('${rows}.db', """${WAL}; PRAGMA cache_size = 10; BEGIN; ${insert(1, 1)}; SAVEPOINT s;
   ${insert(100, 3000)}; UPDATE t SET a = randomblob(3000) WHERE rowid > 40; ROLLBACK TO s;
   ${insert(rows, 3000)}; COMMIT""")
 for _ in range(5): db.execute('${insert(1, 1)}')`,
+      );
+    await node.restart();
+    for (const rows of rowsAfter)
+      assert.equal(
+        await sh(
+          node.folder,
+          `sqlite3 ${rows}.db 'PRAGMA integrity_check; SELECT count(*) FROM t'`,
+        ),
+        `ok\n${rows + 6}`,
+      );
+  });
+
+  await step('no call in the middle of a save waits for the node', async () => {
+    await sh(node.folder, 'echo old > f');
+    await python(
+      node.folder,
+      `
+import signal, time
+first = os.open('f', os.O_WRONLY | os.O_TRUNC)
+os.kill(${node.programs[0]?.pid}, signal.SIGSTOP); time.sleep(0.3)
+file = os.dup(first); os.close(first)
+os.fchmod(file, 0o600); os.posix_fallocate(file, 0, 9); os.write(file, b'new')
+os.ftruncate(file, 3); os.fchown(file, 0, 0); os.utime(file, (7, 7))
+os.kill(${node.programs[0]?.pid}, signal.SIGCONT)`,
     );
-  await node.restart();
-  for (const rows of rowsAfter)
-    assert.equal(
-      await sh(node.folder, `sqlite3 ${rows}.db 'PRAGMA integrity_check; SELECT count(*) FROM t'`),
-      `ok\n${rows + 6}`,
-    );
+    await node.restart();
+    assert.equal(await sh(node.folder, "stat -c '%a %Y' f; cat f"), '600 7\nnew');
+  });
 });
 
 test('a WAL or journal is stored whenever its stored file needs it', async () => {
@@ -130,22 +153,4 @@ test('a database keeps its name and history through large commits and conversion
     await nextStart(node);
     assert.equal(await run('PRAGMA integrity_check; SELECT n FROM mark'), `ok\n${at}`);
   }
-});
-
-test('no call in the middle of a save waits for the node', async () => {
-  await using node = await oneMachine();
-  await sh(node.folder, 'echo old > f');
-  await python(
-    node.folder,
-    `
-import signal, time
-first = os.open('f', os.O_WRONLY | os.O_TRUNC)
-os.kill(${node.programs[0]?.pid}, signal.SIGSTOP); time.sleep(0.3)
-file = os.dup(first); os.close(first)
-os.fchmod(file, 0o600); os.posix_fallocate(file, 0, 9); os.write(file, b'new')
-os.ftruncate(file, 3); os.fchown(file, 0, 0); os.utime(file, (7, 7))
-os.kill(${node.programs[0]?.pid}, signal.SIGCONT)`,
-  );
-  await node.restart();
-  assert.equal(await sh(node.folder, "stat -c '%a %Y' f; cat f"), '600 7\nnew');
 });

@@ -4,10 +4,11 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 
-import { until } from '../cluster/nodes.ts';
+import { poll } from '../cluster/poll.ts';
 import { runProgram } from '../cluster/program.ts';
 import { Machines } from '../cluster/run/machines.ts';
-import { IDLE, logs, nextStart, processTests, sh, VOLUME } from './volume-test.ts';
+import { runHere } from './commands.ts';
+import { IDLE, logs, nextStart, processTests, sh, step, VOLUME } from './volume-test.ts';
 
 const test = processTests(import.meta.filename);
 
@@ -28,7 +29,7 @@ async function startStranger(file: string) {
 }
 
 async function quorlite(machines: Machines, ...words: string[]): Promise<string> {
-  const { stdout, stderr } = await runProgram([...words, '--url', machines.url(0)]);
+  const { stdout, stderr } = await runHere([...words, '--url', machines.url(0)]);
   return stdout + stderr;
 }
 
@@ -61,46 +62,52 @@ test('a stranger at the port is named, and gets no client if it uses the bare fo
   assert.match(await quorlite(machines, 'app', 'restart'), /is serving/);
 });
 
-test('a node that can no longer mount refuses orders, and counts its failed start', async () => {
-  await using machines = await Machines.make(1);
-  const node = machines.start(0, VOLUME, IDLE);
-  await nextStart(machines);
-  const breakMount = () =>
-    sh(
-      machines.root,
-      `printf '#!/bin/sh\\necho mount: restricted >&2; exit 1' > failing; chmod +x failing
-       mount --bind failing "$(command -v mount)"`,
-    );
-  const repair = () => sh('/', 'umount -l "$(command -v mount)"');
-  await breakMount();
-  assert.match(
-    await quorlite(machines, 'app', 'restart', '--wait=10s'),
-    /Cannot restart.*mount: restricted/,
-  );
-  assert.match(await quorlite(machines, 'app', 'status'), /is serving/);
-  await repair();
-  assert.match(await quorlite(machines, 'app', 'restart'), /is serving/);
-  await nextStart(machines);
-
-  await breakMount();
-  await sh('/', `kill -9 $(pgrep -P ${node.pid} -fx 'sleep 600')`);
-  await logs(node, /mount: restricted.*Cannot start the application/);
-  const status = await until('the block', async () =>
-    /m0 +blocked +- +[2-9].*/s.exec(await quorlite(machines, 'app', 'status')),
-  );
-  assert.match(status[0], /could not start: .*mount: restricted/);
-  await repair();
-  await nextStart(machines);
-});
-
-test('a temporary folder that takes no files blocks no node', async () => {
+test('a node on a machine that changes', async () => {
   await using machines = await Machines.make(1);
   await sh(machines.root, 'mkdir tmp');
   machines.environments[0] = { TMPDIR: `${machines.root}/tmp` };
-  machines.start(0, VOLUME, IDLE);
+  const node = machines.start(0, VOLUME, IDLE);
   await nextStart(machines);
-  await sh(machines.root, 'mount -t tmpfs -o ro none tmp');
-  assert.match(await quorlite(machines, 'app', 'restart'), /is serving/);
+
+  await step('a temporary folder that takes no files blocks no node', async () => {
+    await sh(machines.root, 'mount -t tmpfs -o ro none tmp');
+    assert.match(await quorlite(machines, 'app', 'restart'), /is serving/);
+  });
+
+  await nextStart(machines);
+  await sh(machines.root, 'umount tmp');
+
+  await step(
+    'a node that can no longer mount refuses orders, and counts its failed start',
+    async () => {
+      const breakMount = () =>
+        sh(
+          machines.root,
+          `printf '#!/bin/sh\\necho mount: restricted >&2; exit 1' > failing; chmod +x failing
+       mount --bind failing "$(command -v mount)"`,
+        );
+      const repair = () => sh('/', 'umount -l "$(command -v mount)"');
+      await breakMount();
+      assert.match(
+        await quorlite(machines, 'app', 'restart', '--wait=10s'),
+        /Cannot restart.*mount: restricted/,
+      );
+      assert.match(await quorlite(machines, 'app', 'status'), /is serving/);
+      await repair();
+      assert.match(await quorlite(machines, 'app', 'restart'), /is serving/);
+      await nextStart(machines);
+
+      await breakMount();
+      await sh('/', `kill -9 $(pgrep -P ${node.pid} -fx 'sleep 600')`);
+      await logs(node, /mount: restricted.*Cannot start the application/);
+      const status = await poll('the block', async () =>
+        /m0 +blocked +- +[2-9].*/s.exec(await quorlite(machines, 'app', 'status')),
+      );
+      assert.match(status[0], /could not start: .*mount: restricted/);
+      await repair();
+      await nextStart(machines);
+    },
+  );
 });
 
 test('nodes with different targets say so', async () => {

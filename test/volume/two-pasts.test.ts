@@ -4,9 +4,9 @@
 
 import assert from 'node:assert/strict';
 
-import { until } from '../cluster/nodes.ts';
-import { Program } from '../cluster/program.ts';
+import { poll } from '../cluster/poll.ts';
 import { Machines } from '../cluster/run/machines.ts';
+import { quorlite } from './commands.ts';
 import { IDLE, nextStart, sh, VOLUME, volumeTests } from './volume-test.ts';
 
 const test = volumeTests(import.meta.filename, 'sqlite3 -version');
@@ -26,7 +26,7 @@ test('recover takes one whole past of a volume, and keeps the other as a volume'
     let found = '';
     const look = async (): Promise<true | null> =>
       (found = await exported(machines, 'data', '--from', archive)) === content || null;
-    await until('the archive', look).catch(() => assert.equal(found, content));
+    await poll('the archive', look).catch(() => assert.equal(found, content));
   };
 
   const folder = await start(withArchive);
@@ -77,12 +77,4 @@ async function exported(machines: Machines, name: string, ...flags: string[]): P
   const outcome = await quorlite(machines, 'volume', 'export', name, 'out', ...flags);
   if (!outcome.startsWith('0: ')) return outcome;
   return await contentOf(`${machines.root}/out`).catch(String);
-}
-
-/** Runs `quorlite`, and returns its exit code and its output. */
-async function quorlite(machines: Machines, ...words: string[]): Promise<string> {
-  const env = { ...process.env, QUORLITE_URL: machines.url(0) };
-  await using program = new Program(words, '', { cwd: machines.root, env });
-  const { code, stdout, stderr } = await program.ended();
-  return `${code}: ${stdout}${stderr}`;
 }

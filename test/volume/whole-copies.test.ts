@@ -4,8 +4,9 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 
 import { until } from '../cluster/nodes.ts';
-import { Program } from '../cluster/program.ts';
+import { poll } from '../cluster/poll.ts';
 import { Machines } from '../cluster/run/machines.ts';
+import { quorlite } from './commands.ts';
 import { IDLE, nextStart, sh, VOLUME, volumeTests } from './volume-test.ts';
 
 const test = volumeTests(import.meta.filename, 'sqlite3 -version');
@@ -24,14 +25,6 @@ const BIG = `SELECT format || hex(sha3(CAST(group_concat(data, '') AS BLOB))) FR
 
 function sums(directory: string): Promise<string> {
   return sh(directory, 'find . -type f | LC_ALL=C sort | xargs sha256sum');
-}
-
-/** Runs `quorlite`, and returns its exit code and its output. */
-async function quorlite(machines: Machines, ...words: string[]): Promise<string> {
-  const env = { ...process.env, QUORLITE_URL: machines.url(0) };
-  await using program = new Program(words, '', { cwd: machines.root, env });
-  const { code, stdout, stderr } = await program.ended();
-  return `${code}: ${stdout}${stderr}`;
 }
 
 async function exported(machines: Machines, ...flags: string[]): Promise<string> {
@@ -113,7 +106,7 @@ test('the large files pass through an archive, a recovery and an automatic backu
     ...key,
   ]);
   await until('the first blob', () => fs.existsSync(`${root}/archive/blob`) || null);
-  await until('the archive', async () => (await exported(machines, ...from)) === before || null);
+  await poll('the archive', async () => (await exported(machines, ...from)) === before || null);
   await machines.kill(0);
   assert.match(await sh(root, 'cat archive/keys/*'), /^\{"format":2,/);
   assert.match(await quorlite(machines, 'restore', 'file', '--db', FOLDER, ...from), /^0: /);

@@ -7,22 +7,24 @@
  */
 
 import assert from 'node:assert/strict';
-import { appendFileSync, readFileSync, rmSync } from 'node:fs';
+import { appendFileSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 
 import type { RedundancyReport } from '../../src/base/pure/redundancy.ts';
 import { until } from '../cluster/nodes.ts';
-import { runProgram } from '../cluster/program.ts';
+import { poll } from '../cluster/poll.ts';
 import { FaultCluster } from '../fault/cluster.ts';
 import { Network, NETWORK_NEEDS } from '../fault/network.ts';
 import { SmallDisk } from '../fault/small-disk.ts';
 import { ask, isAcknowledged, numberIn, read, write } from '../fault/sql.ts';
+import { repetitions } from '../soak.ts';
+import { runHere } from './commands.ts';
 import { specsIn, volumeOf, WITNESS } from './two-machines.ts';
-import { processTests, sh } from './volume-test.ts';
+import { processTests, sh, step } from './volume-test.ts';
 
 const test = processTests(import.meta.filename, NETWORK_NEEDS);
 
-const FILES_MB = Number(process.env['FILES_MB'] ?? 60);
+const FILES_MB = Number(process.env['FILES_MB'] ?? repetitions({ usual: 30, soak: 60 }));
 const FILE_MB = 10;
 const WAIT_MS = 120_000;
 
@@ -47,38 +49,50 @@ test('a slow standby gets all files and rows from the witness', async () => {
   await failOver(site, 'slow', () => network.slow(site.standby, 10_000));
 });
 
-test('a stopped standby gets them too, and a database that was forked meanwhile', async () => {
+test('a witness stands in for a stopped standby', async () => {
   const network = new Network(3);
-  await using cluster = await FaultCluster.start((directory) => specsIn(network, directory));
-  const site = await prepare(cluster);
-  await cluster.kill(site.standby);
-  await writeAll(site);
-  const fork = ['database', 'fork', 'main', 'copy', '--url', cluster.url(site.active)];
-  assert.equal((await runProgram(fork)).code, 0);
-  await failOver(site, 'stopped', () => cluster.node(site.standby).start());
-  const url = cluster.url(site.standby);
-  const rows = await until('the fork', () => ask(url, 'query?db=copy', CHECKSUM).catch(() => null));
-  assert.equal(rows, await checksumAt(url));
-});
-
-test('with too small a disk on the witness, writes go on and status shows an error', async () => {
-  const network = new Network(3);
-  await using cluster = await FaultCluster.start((directory) => specsIn(network, directory));
-  await cluster.kill(WITNESS);
-  using _disk = new SmallDisk(cluster.node(WITNESS).spec.directory, 256 + FILES_MB / 2);
+  await using cluster = await FaultCluster.start((directory) => specsIn(network, directory), 2);
+  const disk = cluster.node(WITNESS).spec.directory;
+  mkdirSync(disk);
+  using _disk = new SmallDisk(disk, 256 + FILES_MB / 2);
   await cluster.restart(WITNESS);
   const site = await prepare(cluster);
-  await cluster.kill(site.standby);
-  await writeAll(site);
-  await until('the error', () => /has no room/.exec(cluster.output(WITNESS)));
-  const status = () => runProgram(['status', '--url', cluster.url(site.active)]);
-  const { code, stdout } = await status();
-  note(stdout);
-  assert.notEqual(code, 0, stdout);
-  assert.match(stdout, /witness n3/);
-  await cluster.restart(site.standby);
-  await untilHealthy(cluster);
-  assert.equal((await status()).code, 0);
+
+  await step(
+    'with too small a disk on the witness, writes go on and status shows an error',
+    async () => {
+      await cluster.kill(site.standby);
+      await writeAll(site);
+      await until('the error', () => /has no room/.exec(cluster.output(WITNESS)));
+      const status = () => runHere(['status', '--url', cluster.url(site.active)]);
+      const { code, stdout } = await status();
+      note(stdout);
+      assert.notEqual(code, 0, stdout);
+      assert.match(stdout, /witness n3/);
+      await cluster.restart(site.standby);
+      await untilHealthy(cluster);
+      assert.equal((await status()).code, 0);
+    },
+  );
+
+  await sh('/', `mount -o remount,size=${2048 + 8 * FILES_MB}m '${disk}'`);
+  await sh(volumeOf(site.active), 'rm file-*');
+
+  await step(
+    'a stopped standby gets them too, and a database that was forked meanwhile',
+    async () => {
+      await cluster.kill(site.standby);
+      await writeAll(site);
+      const fork = ['database', 'fork', 'main', 'copy', '--url', cluster.url(site.active)];
+      assert.equal((await runHere(fork)).code, 0);
+      await failOver(site, 'stopped', () => cluster.node(site.standby).start());
+      const url = cluster.url(site.standby);
+      const rows = await poll('the fork', () =>
+        ask(url, 'query?db=copy', CHECKSUM).catch(() => null),
+      );
+      assert.equal(rows, await checksumAt(url));
+    },
+  );
 });
 
 async function prepare(cluster: FaultCluster): Promise<Site> {
@@ -89,7 +103,7 @@ async function prepare(cluster: FaultCluster): Promise<Site> {
   await untilHealthy(cluster);
   if ((await cluster.leader()).at !== active) {
     const { id } = cluster.node(active).spec;
-    const transfer = await runProgram(['cluster', 'transfer', id, '--url', cluster.url(active)]);
+    const transfer = await runHere(['cluster', 'transfer', id, '--url', cluster.url(active)]);
     assert.equal(transfer.code, 0, transfer.stderr);
   }
   return { cluster, active, standby: 1 - active };
@@ -142,11 +156,7 @@ function hasStarted(cluster: FaultCluster, at: number): boolean {
 }
 
 function checksumAt(url: string): Promise<number> {
-  return until(
-    'the rows',
-    async () => numberIn(await read(url, 'linearizable', CHECKSUM)),
-    WAIT_MS,
-  );
+  return poll('the rows', async () => numberIn(await read(url, 'linearizable', CHECKSUM)), WAIT_MS);
 }
 
 async function redundancyOf(cluster: FaultCluster): Promise<RedundancyReport> {
