@@ -1,34 +1,20 @@
-import { execFile } from 'node:child_process';
-import { cp, mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
+import { readdirSync, statSync } from 'node:fs';
+import { mkdir, mkdtemp, readFile, rename, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { promisify } from 'node:util';
 
+import { contentHashOf, INSTALLED_PACKAGES } from '../../scripts/content-hash.ts';
 import { listFiles } from '../../scripts/files.ts';
 import { ROOT } from '../../scripts/root.ts';
+import { fillFromCache } from './cache.ts';
+import { run } from './commands.ts';
+import { copySources, listSources } from './sources.ts';
 
-/** In a Git worktree, `.git` is a file. A copy would make Git change the real repository. */
-const NOT_COPIED = /^(?:\.git$|test\/|sim\/)/;
-
-/** Variables of the test run, and of a Git hook that may have started it. */
-const NOT_INHERITED = /^(?:QUORLITE_TEST_BUILT$|NODE_TEST_CONTEXT$|GIT_)/;
+/** Has the tarball of this checkout, and its installation. */
+const CACHE = join(ROOT, 'node_modules/.cache/quorlite-package');
 
 type InstallSource = 'git' | 'tarball' | { readonly built: string };
-
-/** Runs a program in `cwd`, and returns its output. The error of a failure contains the output. */
-export async function run(cwd: string, file: string, args: readonly string[]): Promise<string> {
-  const env = Object.fromEntries(
-    Object.entries(process.env).filter(([name]) => !NOT_INHERITED.test(name)),
-  );
-  env['QUORLITE_MACHINE'] = 'none';
-  try {
-    return (await promisify(execFile)(file, args, { cwd, env })).stdout;
-  } catch (cause) {
-    const { stdout, message } = cause as { stdout: string; message: string };
-    throw new Error(`${message}\n${stdout}`, { cause });
-  }
-}
 
 /**
  * An application that has installed quorlite with the files of this checkout.
@@ -39,22 +25,28 @@ export class Installed implements AsyncDisposable {
   /** A temporary folder. Nothing is installed in it or above it. */
   readonly root: string;
   readonly application: string;
+  /** The file that was installed, unless the source is Git. */
+  readonly tarball: string;
   readonly #repository: string;
 
   constructor(root: string) {
     this.root = root;
     this.application = join(root, 'application');
+    this.tarball = join(root, 'quorlite.tgz');
     this.#repository = join(root, 'repository');
   }
 
   /**
-   * Commits the files of this checkout to a new repository, and installs it or its tarball. With
-   * `built`, installs the tarball of that other checkout instead.
+   * Installs the files of this checkout, from a new repository or from their tarball. The tarball
+   * is packed and installed once for the same files, and later calls get a copy. With `built`,
+   * installs the tarball of that other checkout instead.
    */
   static async from(source: InstallSource): Promise<Installed> {
     const installed = new Installed(await mkdtemp(join(tmpdir(), 'quorlite-package-')));
     try {
-      await installed.#install(await installed.#prepare(source));
+      if (source === 'git') await installed.#installFromGit();
+      else if (source === 'tarball') await installed.#copyOrInstallTarball();
+      else await installed.#installTarballOf(source.built, ['--ignore-scripts']);
     } catch (error) {
       await installed[Symbol.asyncDispose]();
       throw error;
@@ -62,38 +54,34 @@ export class Installed implements AsyncDisposable {
     return installed;
   }
 
-  /** Runs `npm pack` in the repository, and returns the folder with the unpacked tarball. */
-  async pack(): Promise<string> {
-    await run(this.root, 'tar', ['-xzf', await this.#tarball()]);
-    return join(this.root, 'package');
-  }
-
   async [Symbol.asyncDispose](): Promise<void> {
     await rm(this.root, { recursive: true, force: true });
   }
 
-  /** Returns the argument of `npm install`. */
-  async #prepare(source: InstallSource): Promise<string> {
-    if (typeof source === 'object') {
-      const args = ['pack', '--silent', '--ignore-scripts', '--pack-destination', this.root];
-      return join(this.root, (await run(source.built, 'npm', args)).trim());
-    }
-    await this.#commit();
-    return source === 'git' ? `git+${pathToFileURL(this.#repository).href}` : this.#tarball();
-  }
-
-  async #commit(): Promise<void> {
-    for (const file of listFiles(ROOT).filter((path) => !NOT_COPIED.test(path)))
-      await cp(join(ROOT, file), join(this.#repository, file));
+  async #installFromGit(): Promise<void> {
+    copySources(this.#repository);
     const author = ['-c', 'user.name=test', '-c', 'user.email=test@example.com'];
     for (const args of [['init'], ['add', '.'], [...author, 'commit', '--no-gpg-sign', '-qm.']])
       await run(this.#repository, 'git', args);
+    await this.#install(`git+${pathToFileURL(this.#repository).href}`);
   }
 
-  async #tarball(): Promise<string> {
-    await symlink(join(ROOT, 'node_modules'), join(this.#repository, 'node_modules'));
-    const name = await run(this.#repository, 'npm', ['pack', '--silent']);
-    return join(this.#repository, name.trim());
+  async #copyOrInstallTarball(): Promise<void> {
+    const inputs = [...listSources(), INSTALLED_PACKAGES, ...listFiles(ROOT, 'test/package')];
+    const make = async (): Promise<void> => {
+      copySources(this.#repository);
+      await symlink(join(ROOT, 'node_modules'), join(this.#repository, 'node_modules'));
+      await this.#installTarballOf(this.#repository, []);
+      await rm(this.#repository, { recursive: true });
+    };
+    await fillFromCache(this.root, { cache: CACHE, key: contentHashOf(inputs), make });
+  }
+
+  async #installTarballOf(checkout: string, flags: readonly string[]): Promise<void> {
+    const args = ['pack', '--silent', '--pack-destination', this.root, ...flags];
+    const name = await run(checkout, 'npm', args);
+    await rename(join(this.root, name.trim()), this.tarball);
+    await this.#install(this.tarball);
   }
 
   async #install(source: string): Promise<void> {
@@ -103,6 +91,12 @@ export class Installed implements AsyncDisposable {
     const flags = ['--prefer-offline', '--no-audit', '--no-fund'];
     await run(this.application, 'npm', ['install', ...flags, source]);
   }
+}
+
+/** Lists the files below a folder, sorted, by their paths relative to it. */
+export function filesIn(folder: string): string[] {
+  const paths = readdirSync(folder, { recursive: true, encoding: 'utf8' });
+  return paths.filter((path) => statSync(join(folder, path)).isFile()).sort();
 }
 
 /** Returns a lockfile for an empty project. npm uses the packages in it that it comes to need. */

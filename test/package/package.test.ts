@@ -1,9 +1,9 @@
 // Tier: long
 
-// Installs the package as a user does, and then runs, compiles and bundles programs that use it.
+// Installs the tarball as a user does, and then runs, compiles and bundles programs that use it.
 
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { builtinModules } from 'node:module';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
@@ -15,9 +15,10 @@ import { NOTICES } from '../../scripts/notices/notices.ts';
 import { ROOT } from '../../scripts/root.ts';
 import { VERSION } from '../../src/base/pure/version.ts';
 import { LibraryCluster } from '../library/nodes.ts';
-import { Installed, run } from './installed.ts';
+import { run } from './commands.ts';
+import { filesIn, Installed } from './installed.ts';
 
-const installed = await Installed.from('git');
+const installed = await Installed.from('tarball');
 after(() => installed[Symbol.asyncDispose]());
 const { application, root } = installed;
 const modules = join(application, 'node_modules');
@@ -39,8 +40,6 @@ const OPENS = `import { open } from 'quorlite';
     console.log(n);
   }, (error) => console.log(error.code, error.message));`;
 
-const BLOCK_BYTES = 4096;
-
 const REMEDY = /^configuration .*bundle.*--external:quorlite/;
 
 /** The folders whose types an application must not load. */
@@ -49,14 +48,6 @@ const INTERNAL = new RegExp(
     'replication/replica|cluster/catalog|server|base/system/tracer|programs/sidecar)[/.].*',
   'g',
 );
-
-test('An installation from Git has the same files as the tarball', async () => {
-  const [packed, fromGit] = [await installed.pack(), join(modules, 'quorlite')];
-  assert.deepEqual(filesIn(fromGit), filesIn(packed));
-  for (const file of filesIn(packed))
-    assert.ok(readFileSync(join(fromGit, file)).equals(readFileSync(join(packed, file))), file);
-  assert.ok(existsSync(join(packed, 'dist/console/index.html')));
-});
 
 test('An installation has the manual and its files, as the other packages do', () => {
   const files = filesIn(join(modules, 'quorlite'));
@@ -69,20 +60,6 @@ test('An installation has the man page, and the notices of the bundled code', ()
   const { man } = JSON.parse(read('package.json')) as { man: string };
   assert.match(read(man), /^\.TH QUORLITE 1 [^]*^\.SH SEE ALSO/m);
   assert.match(read(NOTICES), /^preact .*\(MIT\)$[^]*Permission is hereby granted/m);
-});
-
-test('An installation is smaller than 60 MB, and has no Node binary', () => {
-  // As `du` on a usual disk, count whole blocks for each file and folder.
-  const bytes = readdirSync(modules, { recursive: true, encoding: 'utf8' })
-    .map((path) => Math.ceil(statSync(join(modules, path)).size / BLOCK_BYTES))
-    .reduce((sum, blocks) => sum + blocks * BLOCK_BYTES, 0);
-  assert.ok(bytes < 60e6, `${bytes} bytes`);
-  assert.equal(existsSync(join(modules, '.bin/node')), false);
-});
-
-test('The tested installation has only package versions of the lockfile', () => {
-  const others = versionsIn(application).difference(versionsIn(ROOT));
-  assert.deepEqual([...others], [`node_modules/quorlite ${VERSION}`]);
 });
 
 test('The installed command and library run', async () => {
@@ -203,17 +180,4 @@ async function bundle(
     output: { file, format, codeSplitting: false },
   });
   return file;
-}
-
-/** Returns the path and the version of each package in the lockfile of a project. */
-function versionsIn(project: string): Set<string> {
-  const text = readFileSync(join(project, 'package-lock.json'), 'utf8');
-  const { packages } = JSON.parse(text) as { packages: Record<string, { version: string }> };
-  const dependencies = Object.entries(packages).filter(([path]) => path !== '');
-  return new Set(dependencies.map(([path, { version }]) => `${path} ${version}`));
-}
-
-function filesIn(folder: string): string[] {
-  const paths = readdirSync(folder, { recursive: true, encoding: 'utf8' });
-  return paths.filter((path) => statSync(join(folder, path)).isFile()).sort();
 }

@@ -1,18 +1,28 @@
-import { cp } from 'node:fs/promises';
-import { join } from 'node:path';
+import { execFileSync } from 'node:child_process';
+import { copyFileSync, existsSync, mkdirSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 
-import { listFiles } from '../../scripts/files.ts';
 import { ROOT } from '../../scripts/root.ts';
 
-/** In a Git worktree, `.git` is a file. A copy would make Git change the real repository. */
-const NOT_COPIED = /^(?:\.git$|(?:build|quorlite-dev|sim|test)\/)/;
+const NOT_BUILT = /^(?:sim|test)\//;
 
-/** Lists the files of this checkout that a build of the package can read. */
+/**
+ * Lists the files of this checkout that a build of the package can read, committed or not. It
+ * leaves out what Git ignores, because other tests write such files meanwhile.
+ */
 export function listSources(): string[] {
-  return listFiles(ROOT).filter((path) => !NOT_COPIED.test(path));
+  const args = ['ls-files', '-z', '--cached', '--others', '--exclude-standard'];
+  const listed = execFileSync('git', args, { cwd: ROOT, encoding: 'utf8', maxBuffer: Infinity });
+  return listed
+    .split('\0')
+    .filter((path) => path !== '' && !NOT_BUILT.test(path) && existsSync(join(ROOT, path)))
+    .toSorted();
 }
 
 /** Copies those files, so that a test can build them without touching this checkout's `dist`. */
-export async function copySources(folder: string): Promise<void> {
-  for (const file of listSources()) await cp(join(ROOT, file), join(folder, file));
+export function copySources(folder: string): void {
+  for (const file of listSources()) {
+    mkdirSync(dirname(join(folder, file)), { recursive: true });
+    copyFileSync(join(ROOT, file), join(folder, file));
+  }
 }

@@ -18,7 +18,7 @@ import { copySources } from './sources.ts';
 
 const checkout = fs.mkdtempSync(join(tmpdir(), 'quorlite-start-'));
 after(() => fs.rmSync(checkout, { recursive: true }));
-await copySources(checkout);
+copySources(checkout);
 fs.symlinkSync(join(ROOT, 'node_modules'), join(checkout, 'node_modules'));
 
 const PAGE = join(checkout, 'dist/console/index.html');

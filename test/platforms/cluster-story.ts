@@ -17,8 +17,40 @@ export const LARGE_WRITE = `CREATE TABLE t AS
 export const READ = `SELECT count(*), sum(i), sum(text LIKE '%12345%'),
   vector_distance_l2(vector('[0,0,0,0]'), vector('[0,3,0,4]')) FROM t`;
 
-/** Runs the story. */
+/** Three nodes that have taken writes. */
+interface StoryCluster {
+  readonly archive: string;
+  readonly processes: readonly ChildProcess[];
+  readonly startMember: (n: number) => ChildProcess;
+}
+
+/** Runs the whole story. */
 export async function runClusterStory(platform: Platform): Promise<void> {
+  const cluster = await startCluster(platform);
+  const at = await makeMistakes(platform);
+  await readPast(platform, at);
+  await undoMistakes(platform, at);
+  await restoreCopies(platform);
+  await loseMachines(platform, cluster);
+}
+
+/** Runs one half of the story, for a platform on which all of it is too slow for one test. */
+export async function runCopiesStory(platform: Platform): Promise<void> {
+  await startCluster(platform);
+  const at = await makeMistakes(platform);
+  await readPast(platform, at);
+  await platform.run(`quorlite database restore main ${at}`);
+  await restoreCopies(platform);
+}
+
+/** Runs the other half. */
+export async function runLossesStory(platform: Platform): Promise<void> {
+  const cluster = await startCluster(platform);
+  await undoMistakes(platform, await makeMistakes(platform));
+  await loseMachines(platform, cluster);
+}
+
+async function startCluster(platform: Platform): Promise<StoryCluster> {
   await platform.run(`mkdir archive; quorlite init ${NODES.map(hostOf).join(' ')}`);
   const archive = `file://${platform.root}/archive`;
   const peers = NODES.map((n) => `${hostOf(n)}:4002`).join();
@@ -34,9 +66,13 @@ export async function runClusterStory(platform: Platform): Promise<void> {
   await platform.run(`quorlite shell --command "${LARGE_WRITE}"; quorlite volume create shop`);
   assert.equal(await answerOf(`${hostOf(2)}:8080/first`), 'first');
   assert.equal(await platform.run(onAttached(1, 'shop', 'first')), 'first');
-  await undoMistakes(platform);
-  await restoreCopies(platform);
+  return { archive, processes, startMember };
+}
 
+async function loseMachines(
+  platform: Platform,
+  { archive, processes, startMember }: StoryCluster,
+): Promise<void> {
   const roles = await Promise.all(NODES.map((n) => fetch(`http://${hostOf(n)}:4001/active`)));
   const active = NODES[roles.findIndex(({ ok }) => ok)];
   const [survivor, other] = NODES.filter((n) => n !== active);
@@ -57,8 +93,8 @@ export async function runClusterStory(platform: Platform): Promise<void> {
   await stop(restored, 'SIGTERM');
 }
 
-/** Changes the database and both volumes, reads their past, and takes them back. */
-async function undoMistakes(platform: Platform): Promise<void> {
+/** Changes the database and both volumes. Returns the flag for the moment before that. */
+async function makeMistakes(platform: Platform): Promise<string> {
   // The cluster's clock may differ a little from this process's.
   await delay(1000);
   const at = `--at ${new Date().toISOString()}`;
@@ -66,15 +102,22 @@ async function undoMistakes(platform: Platform): Promise<void> {
   await platform.run(`quorlite shell --command 'DELETE FROM t'`);
   assert.equal(await answerOf(`${hostOf(1)}:8080/mistake`), 'first mistake');
   assert.equal(await platform.run(onAttached(2, 'shop', 'mistake')), 'first mistake');
+  return at;
+}
 
+/** Lists, exports and forks the volumes as they were. */
+async function readPast(platform: Platform, at: string): Promise<void> {
   assert.match(await platform.run('quorlite volume ls --volume data'), /mistake/);
   assert.doesNotMatch(await platform.run(`quorlite volume ls --volume data ${at}`), /mistake/);
   await platform.run(`quorlite volume export past --volume data ${at}
-    quorlite volume fork shop fork ${at}
-    quorlite database restore main ${at}
+    quorlite volume fork shop fork ${at}`);
+  assert.equal(await platform.run('app past'), 'first');
+}
+
+async function undoMistakes(platform: Platform, at: string): Promise<void> {
+  await platform.run(`quorlite database restore main ${at}
     quorlite volume restore --volume shop ${at}
     quorlite volume restore ${at}`);
-  assert.equal(await platform.run('app past'), 'first');
   assert.equal(await answerOf(`${hostOf(3)}:8080`), 'first');
 }
 

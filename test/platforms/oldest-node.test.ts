@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 
 import { ROOT } from '../../scripts/root.ts';
-import { run } from '../package/installed.ts';
+import { run } from '../package/commands.ts';
 import { DOWNLOADS } from './platform.ts';
 
 test('the oldest Node and its types are those of "engines"', async () => {

@@ -12,7 +12,7 @@ import { after, test } from 'node:test';
 import { PROCESSORS } from '../../scripts/release/processors.ts';
 import { ROOT } from '../../scripts/root.ts';
 import { Terminal } from '../cluster/terminal.ts';
-import { run } from '../package/installed.ts';
+import { run } from '../package/commands.ts';
 
 const PACKAGES = join(ROOT, 'build/packages');
 

@@ -1,4 +1,5 @@
 // Tier: service
+// Alone: the emulated node misses its timeouts on a busy machine.
 
 // Installs the tarball, and runs a cluster and a volume across x64 and an emulated arm64.
 
@@ -11,7 +12,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 
 import { until } from '../cluster/nodes.ts';
 import { isolatedTest } from '../fault/isolated.ts';
-import { Installed, run } from '../package/installed.ts';
+import { run } from '../package/commands.ts';
+import { Installed } from '../package/installed.ts';
 import { LARGE_WRITE, READ } from '../platforms/cluster-story.ts';
 import { DOWNLOADS } from '../platforms/platform.ts';
 import { MOUNTS, sh } from '../volume/volume-test.ts';

@@ -1,0 +1,5 @@
+// Tier: long
+
+import { testPlatform } from '../acceptance.ts';
+
+await testPlatform(import.meta.filename, 'cluster', 'debian-13');

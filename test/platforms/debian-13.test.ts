@@ -1,5 +1,0 @@
-// Tier: long
-
-import { testPlatform } from './acceptance.ts';
-
-await testPlatform(import.meta.filename, { node: 'newest', system: 'debian-13' });
