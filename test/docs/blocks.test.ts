@@ -1,11 +1,13 @@
 // Tier: long
 
 import assert from 'node:assert/strict';
-import { describe, test } from 'node:test';
+import { readdirSync } from 'node:fs';
+import { test } from 'node:test';
 
+import { SUBJECTS } from './examples.ts';
 import { parsePage, readPages } from './pages.ts';
 import { commandsOf, parseCommand } from './parse.ts';
-import { RECIPES, runPage, VOLUME_PAGES } from './run.ts';
+import { runPage } from './run.ts';
 
 const pages = readPages();
 const fence = (info: string, code: string): string => `~~~${info}\n${code}\n~~~\n`;
@@ -39,7 +41,7 @@ test('the test runner detects a broken example', async () => {
     assert.equal(parsePage('a.md', fence(info, '1')).blocks[0]?.kind, 'untested');
 });
 
-describe('the examples run', { concurrency: 3 }, () => {
-  for (const page of pages.filter(({ blocks }) => blocks.some(({ kind }) => kind !== 'marked')))
-    if (![RECIPES, ...VOLUME_PAGES].includes(page.path)) test(page.path, async () => runPage(page));
+test('each subject of the examples has its test file', () => {
+  const files = Object.keys(SUBJECTS).map((subject) => `${subject}.test.ts`);
+  assert.deepEqual(readdirSync(`${import.meta.dirname}/examples`).toSorted(), files.toSorted());
 });

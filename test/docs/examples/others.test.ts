@@ -1,0 +1,5 @@
+// Tier: long
+
+import { testExamples } from '../examples.ts';
+
+testExamples(import.meta.filename);
