@@ -1,4 +1,5 @@
 // Tier: service
+// Alone: it bounds the age of the writes that the archive lacks.
 
 // Real processes and a real S3 server. The bound of 3 s assumes a machine that does not stall.
 
@@ -13,6 +14,7 @@ import { connect } from '../../src/sdk/remote/index.ts';
 import { until } from '../cluster/nodes.ts';
 import { runProgram } from '../cluster/program.ts';
 import { FaultCluster, loopbackSpecs } from '../fault/cluster.ts';
+import { repetitions } from '../soak.ts';
 import { CREDENTIALS, Seaweed } from './seaweed.ts';
 
 Object.assign(process.env, CREDENTIALS);
@@ -92,7 +94,7 @@ async function writeAndLose(url: string): Promise<{ id: number; ageMs: number }[
   await Promise.all([writes(4000), lag((seconds) => seconds > 3)]);
   seaweed.process.kill('SIGCONT');
   await lag((seconds) => seconds < 2);
-  for (let round = 0; round < 4; round++) {
+  for (let round = 0; round < repetitions({ usual: 1, soak: 4 }); round++) {
     const { at } = await until('a writer', () => writerOf(cluster));
     await cluster.kill(at);
     cluster.node(at).start();

@@ -1,4 +1,5 @@
 // Tier: service
+// Alone: its build deletes `dist`.
 
 import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';

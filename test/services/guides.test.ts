@@ -1,4 +1,5 @@
 // Tier: service
+// Alone: the nodes must report no problem, and slow syncs are one.
 
 // Runs the blocks of the application guides, as they are written, on three machines.
 

@@ -12,6 +12,7 @@ import { skip } from '../compat/clients.ts';
 import { NODE_ORMS, writeThroughFaults } from '../compat/orm-faults.ts';
 import { RECIPES } from '../docs/run.ts';
 import { LibraryCluster } from '../library/nodes.ts';
+import { repetitions } from '../soak.ts';
 
 assert.equal(skip, false);
 const { status } = spawnSync('python3', ['-c', 'import sqlalchemy_libsql']);
@@ -27,7 +28,8 @@ test('the recipe for SQLAlchemy runs as written', async () => {
   assert.equal((await promisify(execFile)('python3', ['-c', program])).stdout, "['Tea']\n");
 });
 
-test('four ORMs write through ten kills and ten stops of the leader', (t) => {
+test('four ORMs write through kills and stops of the leader', (t) => {
   const writer = join(import.meta.dirname, 'sites/orm_writer.py');
-  return writeThroughFaults(t, { ...NODE_ORMS, sqlalchemy: (url) => ['python3', writer, url] }, 10);
+  const orms = { ...NODE_ORMS, sqlalchemy: (url) => ['python3', writer, url] };
+  return writeThroughFaults(t, orms, repetitions({ usual: 1, soak: 10 }));
 });

@@ -1,4 +1,5 @@
 // Tier: service
+// Alone: with the default timeouts, no request may fail between the faults.
 
 // Runs Gitea and JupyterHub under three sidecars with default options, each in a network namespace
 // of its own. Clients use the HTTP APIs while the active node hands over, is killed and is cut off.
@@ -16,9 +17,15 @@ import { isolatedTest } from '../fault/isolated.ts';
 import { Network, NETWORK_NEEDS } from '../fault/network.ts';
 import { rowsOf } from '../sidecar/content.ts';
 import { activeOf, fileOf, Machines, statusWhen, TIMEOUT_MS } from '../sidecar/machines.ts';
+import { repetitions } from '../soak.ts';
 import { type Acknowledged, GITEA_SITE, HUB_SITE, PORT, type Site } from './sidecar-sites.ts';
 
-const [HANDOVERS, KILLS, CUTS] = [10, 10, 3];
+const HANDOVERS = repetitions({ usual: 1, soak: 10 });
+const KILLS = repetitions({ usual: 1, soak: 10 });
+
+/** The test needs a cut that loses an action, and no single cut is sure to. */
+const CUTS = 3;
+
 const CLIENTS = 3;
 
 /** Between two faults, the clients complete this many series of requests. */

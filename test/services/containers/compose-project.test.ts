@@ -1,10 +1,12 @@
 // Tier: service
+// Alone: the nodes must report no problem, and slow syncs are one.
 
 // The shipped Compose project under steady writes. `PHASES=lose,restore` makes a short run.
 
 import assert from 'node:assert/strict';
 
 import { must } from '../../../src/base/pure/assert.ts';
+import { faultsToRun } from '../faults.ts';
 import { awaitNoProblems } from '../no-problems.ts';
 import { type EngineCluster, engineTest } from './cluster.ts';
 import { importImage, needInstalled } from './images.ts';
@@ -15,10 +17,8 @@ import { awaitStandby, PROJECT_PHASES, PROJECT_VOLUMES } from './project/phases.
 
 needInstalled('docker', 'compose-project');
 
-const PHASES = (
-  process.env.PHASES ??
-  'move,lose,cut,lose,hang,lose,roll,lose,restore,lose,idle-cut,kill,image,backup'
-).split(',');
+const ALL_PHASES = 'move,lose,cut,lose,hang,lose,roll,lose,restore,lose,idle-cut,kill,image,backup';
+const PHASES = process.env.PHASES?.split(',') ?? faultsToRun(ALL_PHASES.split(','));
 
 for (const name of PHASES)
   assert.ok(name in PROJECT_PHASES, `${name} is none of ${Object.keys(PROJECT_PHASES).join()}`);

@@ -3,14 +3,15 @@
 import assert from 'node:assert/strict';
 import { setTimeout as delay } from 'node:timers/promises';
 
+import { faultsToRun } from '../faults.ts';
 import { ApplicationClients } from '../volumes/clients.ts';
 import { type EngineCluster, urlOf } from './cluster.ts';
 import { type ImageApplication, SHOP } from './images.ts';
 import type { EngineMachine } from './machine.ts';
 import { checkOneWriter, checkRecords } from './writers.ts';
 
-const FAULTS =
-  process.env.FAULTS ?? 'move,cut,lose,restore,drain,lose,lose,kill,lose,roll,cut,lose,reboot';
+const ALL_FAULTS = 'move,cut,lose,restore,drain,lose,lose,kill,lose,roll,cut,lose,reboot';
+const FAULTS = process.env.FAULTS?.split(',') ?? faultsToRun(ALL_FAULTS.split(','));
 
 /** The pause between the actions of an application that a fault should not touch. */
 const NEIGHBOUR_PAUSE_MS = { fault: 4000, restore: 200 };
@@ -48,7 +49,7 @@ export async function runTrial(
     deployments.push({ application, clients, machine, checked: 0 });
   }
   const trial = new ContainerTrial(cluster, orchestration, deployments);
-  for (const [at, fault] of FAULTS.split(',').entries())
+  for (const [at, fault] of FAULTS.entries())
     await trial.inflict(fault, deployments[at % deployments.length].machine);
   for (const deployment of deployments) await trial.inspect(deployment);
 }

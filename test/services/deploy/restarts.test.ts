@@ -1,4 +1,5 @@
 // Tier: service
+// Alone: with the default timeouts, no write may fail during the restarts.
 
 // What docs/production/systemd.md promises, with the shipped units. It needs `npm run build`.
 

@@ -1,4 +1,5 @@
 // Tier: service
+// Alone: with the default timeouts, no write may fail during the restarts.
 
 import assert from 'node:assert/strict';
 import fs from 'node:fs';

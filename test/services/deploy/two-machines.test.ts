@@ -1,4 +1,5 @@
 // Tier: service
+// Alone: with the default timeouts, no write may fail while the cluster grows.
 
 import assert from 'node:assert/strict';
 

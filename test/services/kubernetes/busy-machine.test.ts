@@ -8,12 +8,13 @@ import { loadavg } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
+import { repetitions } from '../../soak.ts';
 import { ensureDriver } from './harness/driver.ts';
 import { eventually, Kubernetes, MACHINES, type TestPod } from './harness/kubernetes.ts';
 import { statefulSetOf } from './harness/objects.ts';
 
 const APPS = Array.from({ length: 20 }, (_, index) => `app${index}`);
-const ROUNDS = 3;
+const ROUNDS = repetitions({ usual: 1, soak: 3 });
 
 /** Like most applications, it computes at its start, and its request competes with quorlite's. */
 const POD = {

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { GITEA, POCKETBASE } from '../containers/images.ts';
+import { faultsToRun } from '../faults.ts';
 import { ensureDriver, quorlite } from './harness/driver.ts';
 import { Kubernetes } from './harness/kubernetes.ts';
 import { TRIAL_STEPS } from './trial/steps.ts';
@@ -11,21 +12,23 @@ import { KubernetesTrial } from './trial/trial.ts';
 import { PodWorkload } from './trial/workload.ts';
 
 /** The steps strike Gitea and PocketBase in turn. `STEPS=crash,restore` makes a short run. */
-const STEPS = process.env.STEPS?.split(',') ?? [
-  'kill',
-  'restore',
-  'reboot',
-  'rollout',
-  'drain',
-  'api',
-  'crash-leader',
-  'cut',
-  'crash',
-  'crash-without-api',
-  'cut-leader',
-  'crash',
-  'crash-leader',
-];
+const STEPS =
+  process.env.STEPS?.split(',') ??
+  faultsToRun([
+    'kill',
+    'restore',
+    'reboot',
+    'rollout',
+    'drain',
+    'api',
+    'crash-leader',
+    'cut',
+    'crash',
+    'crash-without-api',
+    'cut-leader',
+    'crash',
+    'crash-leader',
+  ]);
 
 const CLASSES = [
   { durability: 'strict', storageClass: 'quorlite' },

@@ -1,4 +1,5 @@
 // Tier: service
+// Alone: it empties `dist/console` for each build, and measures times.
 
 // With QUORLITE_PICTURES=docs/images, the first test also renews the pictures of the manual.
 

@@ -8,6 +8,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
+import { repetitions } from '../../soak.ts';
 import { type Application, installed, PORT, WORK } from './application.ts';
 import { ApplicationClients, concurrent } from './clients.ts';
 import { gitea } from './gitea.ts';
@@ -15,8 +16,11 @@ import type { VolumeHosts } from './hosts.ts';
 import { postgresql, redis } from './stores.ts';
 import { hostsTest, inspectFiles } from './trial.ts';
 
-/** Every fifth failover follows a cut, and the others a kill. */
-const FAILOVERS = Number(process.env.FAILOVERS ?? 25);
+/** The first four bring a kill and a cut for each protection. */
+const FAILOVERS = repetitions({ usual: 4, soak: 26 });
+
+/** Of each ten failovers, these follow a cut, and the others a kill. */
+const CUT_ROUNDS = [1, 2];
 
 /** What protects the actions of an instance, and the port of its clients. */
 const PORTS = { sync: PORT + 1, proxy: PORT };
@@ -91,7 +95,7 @@ async function runFaults(
     const from = clients.acknowledged.length;
     at = await clients.during(hosts.url(at, PORTS[protection]), async () => {
       writeFileSync(SETTING_FILE, settings[protectionIn(round + 1)]);
-      if (round % 5 === 1) hosts.cutOff(at);
+      if (CUT_ROUNDS.includes(round % 10)) hosts.cutOff(at);
       else await hosts.cluster.kill(at);
       const next = await hosts.active(at);
       await hosts.repair();

@@ -5,13 +5,14 @@ import { writeFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 
 import { until } from '../../cluster/nodes.ts';
+import { repetitions } from '../../soak.ts';
 import { type Check, HttpApi, installed, PORT } from './application.ts';
 import { gitea } from './gitea.ts';
 import type { VolumeHosts } from './hosts.ts';
 import { hostsTest, inspectFiles } from './trial.ts';
 
 /** So many kills, and as many moves. */
-const FAILOVERS = Number(process.env.FAILOVERS ?? 10);
+const FAILOVERS = repetitions({ usual: 1, soak: 10 });
 
 const WAIT_MS = 300_000;
 const PAUSE_MS = 100;

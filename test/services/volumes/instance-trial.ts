@@ -8,13 +8,14 @@ import { readlinkSync, writeFileSync } from 'node:fs';
 import { allProcesses } from '../../../src/process/processes.ts';
 import { until } from '../../cluster/nodes.ts';
 import { run } from '../../fault/isolated.ts';
+import { faultsToRun } from '../faults.ts';
 import { type Application, installed, WORK } from './application.ts';
 import { ApplicationClients, concurrent } from './clients.ts';
 import { IMAGE, podmanIn } from './containers.ts';
 import type { VolumeHosts } from './hosts.ts';
 import { hostsTest } from './trial.ts';
 
-const FAULTS = ['kill', 'kill', 'cut', 'kill', 'outage', 'kill', 'cut', 'kill'] as const;
+const FAULTS = faultsToRun(['kill', 'kill', 'cut', 'kill', 'outage', 'kill', 'cut', 'kill']);
 
 const BYSTANDER = 'sleep 86399';
 

@@ -1,7 +1,7 @@
 // Tier: service
 
 // Kills seven stores that write through mappings: on a plain folder, and with their machine behind
-// the proxy. Each kill has new stores, so damage counts once. KILLS sets the number of kills.
+// the proxy. Each kill has new stores, so damage counts once.
 
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
@@ -14,11 +14,12 @@ import { createInterface } from 'node:readline';
 import { isSystemError, nullIf } from '../../../src/base/system/failures.ts';
 import { until } from '../../cluster/nodes.ts';
 import { Machines } from '../../cluster/run/machines.ts';
+import { repetitions } from '../../soak.ts';
 import { nextStart, processTests } from '../../volume/volume-test.ts';
 import { installed } from './application.ts';
 
 const KINDS = ['badger', 'gdbm', 'berkeley_log', 'berkeley_cdb', 'tdb', 'kyoto', 'lmdb'];
-const KILLS = Number(process.env['KILLS'] ?? 20);
+const KILLS = repetitions({ usual: 1, soak: 20 });
 
 /** A store gets this many records and is closed. It gets at least as many more before the kill. */
 const RECORDS = 30;

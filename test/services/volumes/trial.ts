@@ -2,18 +2,20 @@
 
 import assert from 'node:assert/strict';
 import { existsSync, writeFileSync } from 'node:fs';
+import { basename } from 'node:path';
 
 import type { NodeLine } from '../../../src/cli/processes.ts';
 import { isolatedTest } from '../../fault/isolated.ts';
 import { NETWORK_NEEDS } from '../../fault/network.ts';
 import { DISK_NEEDS, PowerlessDisk } from '../../fault/powerless-disk.ts';
+import { repetitions } from '../../soak.ts';
 import { awaitLeaders, isNoLeader, type ListedProblems } from '../leaders.ts';
 import { type Application, HttpApi, installed } from './application.ts';
 import { ApplicationClients } from './clients.ts';
 import { VolumeHosts } from './hosts.ts';
 
-/** Every fourth failover follows a partition, and the others a kill. */
-const FAILOVERS = Number(process.env.FAILOVERS ?? 13);
+/** The second of each four failovers follows a partition, and the others a kill. */
+const FAILOVERS = repetitions({ usual: 2, soak: 13 });
 
 /** The image is sparse. */
 const DISK_BYTES = 8 * 1024 ** 3;
@@ -50,7 +52,9 @@ export function hostsTest(
       await using hosts = new VolumeHosts(application, disk);
       const logOf = (): string =>
         hosts.cluster.lines.map(({ id, text }) => `${id} ${text}\n`).join('');
-      const saveLog = (): void => writeFileSync(installed(name, 'trial.log'), logOf());
+      // Two files that use the same application can run at once.
+      const log = installed(name, `${basename(test.file, '.test.ts')}.log`);
+      const saveLog = (): void => writeFileSync(log, logOf());
       // A trial that hangs leaves a log too.
       using _saving = setInterval(saveLog, 5000);
       try {
@@ -87,7 +91,8 @@ async function runFaults(application: Application, hosts: VolumeHosts): Promise<
 
   for (let count = 1; count <= FAILOVERS; count++) {
     const from = clients.acknowledged.length;
-    at = await clients.during(hosts.url(at), () => failOver(count % 4 ? 'kill' : 'partition'));
+    const kind = count % 4 === 2 ? 'partition' : 'kill';
+    at = await clients.during(hosts.url(at), () => failOver(kind));
     // A later action could hide a loss, for example of a setting.
     assert.deepEqual({ count, lost: await clients.lost(hosts.url(at), from) }, { count, lost: [] });
     await hosts.repair();
