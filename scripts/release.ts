@@ -1,19 +1,21 @@
-// npm run release: runs every check of a release, and prints what ran on which commit. It publishes
-// nothing. It needs root on a disposable Debian machine, and most of a day on two cores.
+// npm run release: runs a stage of a release's checks, and prints what ran on which commit. It
+// publishes nothing. It needs root on a disposable Debian machine. A part that has passed with its
+// present inputs does not run again.
 //
-//   npm run release                     runs the parts that have not passed with their inputs
-//   npm run release -- bugs power       only these parts or groups, and what they need
-//   npm run release -- --skip services  all others
-//   npm run release -- --status         only prints the table
+//   npm run release                     the first stage: real applications and packages
+//   npm run release -- second           Kubernetes, emulators, and the changelog's date
+//   npm run release -- soak             new seeds, power cuts, repetitions and long runs
+//   npm run release -- seeds power      only these groups or parts, and what they need
+//   npm run release -- --skip services  the stage without these
+//   npm run release -- --jobs 1         one part at a time, instead of two
+//   npm run release -- --status         only prints the table, by default of all stages
 
-import { execFileSync } from 'node:child_process';
-import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 
-import { must } from '../src/base/pure/assert.ts';
 import { messageOf } from '../src/base/pure/errors.ts';
 import { chooseParts } from './release/choice.ts';
-import { keyOf, type Tree } from './release/inputs.ts';
+import { CheckedCommit } from './release/commit.ts';
+import { STAGES } from './release/part.ts';
 import { releaseParts } from './release/parts.ts';
 import { ReleaseResults } from './release/results.ts';
 import { runParts } from './release/runner.ts';
@@ -31,40 +33,27 @@ try {
 /** Returns whether the chosen parts allow a release. */
 async function release(): Promise<boolean> {
   const { values, positionals } = parseArgs({
-    options: { skip: { type: 'string', multiple: true, default: [] }, status: { type: 'boolean' } },
+    options: {
+      skip: { type: 'string', multiple: true, default: [] },
+      jobs: { type: 'string', default: '2' },
+      status: { type: 'boolean', default: false },
+    },
     allowPositionals: true,
   });
-  const parts = releaseParts(listTests(''));
-  const { chosen, skipped } = chooseParts(parts, { only: positionals, skip: values.skip });
-  const commit = git('rev-parse', 'HEAD');
-  const tree = treeOf(commit);
-  const keys = new Map(parts.map((part) => [part.name, keyOf(part, tree)]));
-  const results = new ReleaseResults(join(ROOT, 'build/release'), commit, (name) =>
-    must(keys.get(name), () => `There is no part ${name}`),
-  );
-  if (values.status !== true) {
-    for (const { name } of skipped) results.leaveOut(name, 'skipped', 'by --skip');
-    await runParts(chosen, { results, print: console.log, checkFiles: () => checkFiles(results) });
+  if (!/^[1-9]\d*$/.test(values.jobs))
+    throw new Error(`--jobs needs a whole number from 1 on, not "${values.jobs}"`);
+  const usual = values.status ? STAGES : ['first'];
+  const only = positionals.length > 0 ? positionals : usual;
+  const chosen = chooseParts(releaseParts(listTests('')), { only, skip: values.skip });
+  const commit = new CheckedCommit(ROOT);
+  const results = new ReleaseResults(ROOT, commit);
+  if (!values.status) {
+    const checkFiles = (): void => commit.checkFiles();
+    await runParts(chosen, { results, jobs: Number(values.jobs), print: console.log, checkFiles });
+    console.log(`This run has taken ${(performance.now() / 60_000).toFixed(1)} minutes.\n`);
   }
-  console.log(`\n${results.table(parts.map(({ name }) => name))}`);
-  const names = chosen.map(({ name }) => name);
-  const verdict = verdictOf(names, positionals, results);
+  console.log(results.table(chosen));
+  const verdict = verdictOf(chosen, positionals, results);
   for (const line of verdict.lines) console.log(line);
   return verdict.hasPassed;
-}
-
-function treeOf(commit: string): Tree {
-  const entries = git('ls-tree', '-r', commit).matchAll(/^(.+)\t(.+)$/gm);
-  return new Map(entries.map(([, content, path]) => [String(path), String(content)]));
-}
-
-/** Throws unless the files are those of the commit for which results are recorded. */
-function checkFiles({ commit }: ReleaseResults): void {
-  const changes = git('status', '--porcelain');
-  if (changes !== '' || git('rev-parse', 'HEAD') !== commit)
-    throw new Error(`The files differ from ${commit}. Commit them, and repeat this.\n${changes}`);
-}
-
-function git(...args: readonly string[]): string {
-  return execFileSync('git', args, { cwd: ROOT, encoding: 'utf8', maxBuffer: Infinity }).trimEnd();
 }

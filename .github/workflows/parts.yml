@@ -1,4 +1,5 @@
-# Runs `npm run release`, divided among machines. Only `version` and the image are left to Release.
+# Runs all stages of `npm run release`, divided among machines. Only `version` and the image are left
+# to Release, and the other tests to CI.
 # These machines have cgroup v2, so the run names the parts that need v1 as unavailable.
 name: Parts of a release
 
@@ -20,10 +21,12 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - { name: tests, parts: check tests power }
-          - { name: simulators, parts: bugs soak }
-          - { name: packages, parts: packages/npm packages/executables packages/oci platforms }
-          - { name: services, parts: services }
+          - { name: first, parts: first --skip packages/image }
+          - { name: second, parts: second --skip version }
+          - { name: seeds, parts: seeds }
+          - { name: power, parts: power survivors }
+          - { name: repeated, parts: repeated --skip repeated/services }
+          - { name: repeated-services, parts: repeated/services }
           - { name: long-run, parts: long-run }
           - { name: ageing, parts: ageing }
           - { name: report, parts: report }
@@ -43,10 +46,12 @@ jobs:
           go-version: stable
           cache-dependency-path: test/long-run/porcupine/go.sum
       - uses: mamba-org/setup-micromamba@v2
-        if: matrix.name == 'services' || matrix.name == 'packages'
+        if: matrix.name == 'first' || matrix.name == 'second' || matrix.name == 'repeated-services'
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
+      # With the committed results, the parts would not run, and would leave no files to publish.
+      - run: truncate -s 0 scripts/release/results.jsonl
       - run: npm run release -- ${{ matrix.parts }}
         env:
           REPOSITORY: ${{ github.server_url }}/${{ github.repository }}
@@ -55,11 +60,12 @@ jobs:
         with:
           name: results-${{ matrix.name }}
           path: |
+            scripts/release/results.jsonl
             build/release
             build/long-run
             build/ageing
       - uses: actions/upload-artifact@v7
-        if: matrix.name == 'packages'
+        if: matrix.name == 'first'
         with:
           name: files-packages
           path: |

@@ -33,6 +33,8 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 24
+      # With the committed results, the parts would not run, and would leave no image to publish.
+      - run: truncate -s 0 scripts/release/results.jsonl
       - run: npm run release -- version
         if: github.ref_type == 'tag' || inputs.publish
         env:
@@ -42,7 +44,9 @@ jobs:
         if: always()
         with:
           name: results-${{ matrix.os }}
-          path: build/release
+          path: |
+            scripts/release/results.jsonl
+            build/release
       - uses: actions/upload-artifact@v7
         with:
           name: files-${{ matrix.os }}

@@ -1,87 +1,120 @@
 import fs from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
+
+import { keyOf, type Tree } from './inputs.ts';
+import type { ReleasePart } from './part.ts';
+
+/** Has a line for the last result of each check. Commit it to resume on another machine. */
+export const RESULTS_FILE = 'scripts/release/results.jsonl';
+
+/** Has the output of each part. */
+const LOGS = 'build/release';
 
 /** How a part has ended. */
 export interface PartResult {
-  /** `unavailable` means that this machine cannot run the part, or some of its tests. */
+  /** `unavailable` means that the machine cannot run the part, or some of its tests. */
   readonly outcome: 'passed' | 'failed' | 'skipped' | 'unavailable';
   readonly seconds: number;
-  /** Why the part has not passed. */
+  /** The seeds that the part has run, and why it has not passed. */
   readonly note: string;
 }
 
 interface RecordedResult extends PartResult {
+  readonly part: string;
   readonly commit: string;
+  /** The hash of the part's command and inputs. */
   readonly key: string;
 }
 
-/** A folder with the last result and the output of each part. */
-export class ReleaseResults {
-  /** The commit that is checked. */
-  readonly commit: string;
-  readonly #folder: string;
-  readonly #keyOf: (name: string) => string;
+/** The commit that is checked. */
+interface Source {
+  readonly id: string;
+  readonly tree: Tree;
+}
 
-  /** `keyOf` returns the hash of a part's inputs in `commit`. */
-  constructor(folder: string, commit: string, keyOf: (name: string) => string) {
-    this.#folder = folder;
-    this.commit = commit;
-    this.#keyOf = keyOf;
-    fs.mkdirSync(folder, { recursive: true });
+/** The last result of each part, and the place of its output. */
+export class ReleaseResults {
+  readonly #root: string;
+  readonly #source: Source;
+  readonly #results = new Map<string, RecordedResult>();
+  /** The names of the results that are true only of this machine and this run. */
+  readonly #installations = new Set<string>();
+
+  /** `root` is the folder of the checkout. */
+  constructor(root: string, source: Source) {
+    this.#root = root;
+    this.#source = source;
+    const file = join(root, RESULTS_FILE);
+    for (const folder of [dirname(file), join(root, LOGS)])
+      fs.mkdirSync(folder, { recursive: true });
+    const lines = fs.existsSync(file) ? fs.readFileSync(file, 'utf8').split('\n') : [];
+    for (const line of lines.filter((text) => text !== '')) {
+      const result = JSON.parse(line) as RecordedResult;
+      this.#results.set(result.part, result);
+    }
   }
 
   /** Returns how a part has ended with its present inputs, on any commit. */
-  outcomeOf(name: string): PartResult['outcome'] | 'not run' {
-    const result = this.#read(name);
-    return result !== null && result.key === this.#keyOf(name) ? result.outcome : 'not run';
+  outcomeOf(part: ReleasePart): PartResult['outcome'] | 'not run' {
+    const result = this.#results.get(part.name);
+    return result?.key === keyOf(part, this.#source.tree) ? result.outcome : 'not run';
   }
 
   /** Whether a part has passed with its present inputs. */
-  hasPassed(name: string): boolean {
-    return this.outcomeOf(name) === 'passed';
+  hasPassed(part: ReleasePart): boolean {
+    return this.outcomeOf(part) === 'passed';
   }
 
   /** Replaces the result of a part. */
-  record(name: string, result: PartResult): void {
-    const file = this.fileOf(name, 'json');
-    const text = JSON.stringify({ ...result, commit: this.commit, key: this.#keyOf(name) });
-    fs.writeFileSync(`${file}.new`, text, { flush: true });
-    fs.renameSync(`${file}.new`, file);
+  record(part: ReleasePart, result: PartResult): void {
+    const { id: commit, tree } = this.#source;
+    this.#results.set(part.name, { part: part.name, ...result, commit, key: keyOf(part, tree) });
+    if (part.stage === 'installation') this.#installations.add(part.name);
+    else this.#write();
   }
 
-  /** Records that a part was left out, unless it has passed or failed with its present inputs. */
-  leaveOut(name: string, outcome: 'skipped' | 'unavailable', reason: string): void {
-    if (['passed', 'failed'].includes(this.outcomeOf(name))) return;
-    this.record(name, { outcome, seconds: 0, note: reason });
+  /** Records that a part could not start, unless it has passed or failed with these inputs. */
+  leaveOut(part: ReleasePart, result: PartResult): void {
+    if (!['passed', 'failed'].includes(this.outcomeOf(part))) this.record(part, result);
   }
 
-  /** Returns the path of a part's result or output. */
-  fileOf(name: string, extension: 'json' | 'log'): string {
-    return join(this.#folder, `${name.replaceAll('/', '.')}.${extension}`);
+  /** Returns the path of a part's output, and that path relative to the checkout. */
+  logOf({ name }: ReleasePart): { readonly file: string; readonly shown: string } {
+    const shown = `${LOGS}/${name.replaceAll('/', '.')}.log`;
+    return { file: join(this.#root, shown), shown };
   }
 
-  /** Returns a line for each part, and a sum. */
-  table(names: readonly string[]): string {
-    const width = Math.max(...names.map(({ length }) => length));
-    const lines = names.map((name) => `${name.padEnd(width)}  ${this.#describe(name)}`);
-    const passed = names.filter((name) => this.hasPassed(name)).length;
-    const sum = `${passed} of ${names.length} parts have passed for ${shortIdOf(this.commit)}.`;
-    return [...lines, '', sum].join('\n');
+  /** Returns a line for each part, and a sum for each stage. */
+  table(parts: readonly ReleasePart[]): string {
+    const width = Math.max(...parts.map(({ name }) => name.length));
+    const sections = [...Map.groupBy(parts, ({ stage }) => stage)].map(([stage, members]) => {
+      const lines = members.map((part) => `${part.name.padEnd(width)}  ${this.#describe(part)}`);
+      const passed = members.filter((part) => this.hasPassed(part)).length;
+      const commit = shortIdOf(this.#source.id);
+      const sum = `${stage}: ${passed} of ${members.length} parts have passed for ${commit}.`;
+      return [...lines, sum].join('\n');
+    });
+    return sections.join('\n\n');
   }
 
-  #describe(name: string): string {
-    const result = this.#read(name);
-    if (result === null) return 'not run';
-    const { outcome, commit, key, seconds, note } = result;
+  #describe(part: ReleasePart): string {
+    const result = this.#results.get(part.name);
+    if (result === undefined) return 'not run';
+    const { outcome, commit, seconds, note } = result;
     const time = `${seconds} s`.padStart(7);
-    const remark = key === this.#keyOf(name) ? note : 'its inputs have changed since';
+    const change = this.outcomeOf(part) === 'not run' ? 'its inputs have changed since' : '';
+    const remark = [change, note].filter((text) => text !== '').join('; ');
     return [outcome.padEnd(11), shortIdOf(commit), time, remark].join('  ').trimEnd();
   }
 
-  #read(name: string): RecordedResult | null {
-    const file = this.fileOf(name, 'json');
-    if (!fs.existsSync(file)) return null;
-    return JSON.parse(fs.readFileSync(file, 'utf8')) as RecordedResult;
+  #write(): void {
+    const lines = [...this.#results.values()]
+      .filter(({ part }) => !this.#installations.has(part))
+      .map((result) => `${JSON.stringify(result)}\n`);
+    // Git ignores this folder, so a crash leaves no file that would stop the next run.
+    const partial = join(this.#root, LOGS, 'results.partial');
+    fs.writeFileSync(partial, lines.toSorted().join(''), { flush: true });
+    fs.renameSync(partial, join(this.#root, RESULTS_FILE));
   }
 }
 
