@@ -10,6 +10,7 @@ import { test, type TestContext } from 'node:test';
 import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { chainOf, isReady } from '../../src/cli/ask.ts';
 import { until } from './nodes.ts';
+import { poll } from './poll.ts';
 import { isAlive, Program, runProgram } from './program.ts';
 
 const NODES = 3;
@@ -33,7 +34,7 @@ async function startDev(
 async function nodePids(base: number): Promise<readonly number[]> {
   const statuses = Array.from({ length: NODES }, async (_, node) => {
     const url = `http://127.0.0.1:${base + 2 * node}`;
-    await until('a ready node', async () => (await isReady({ url, timeoutMs: 5000 })) || null);
+    await poll('a ready node', async () => (await isReady({ url, timeoutMs: 5000 })) || null);
     const response = await fetch(`${url}/status`);
     const status = (await response.json()) as { readonly os: { readonly pid: number } };
     return status.os.pid;
@@ -145,7 +146,7 @@ test('dev --protocol chain puts main on a chain of all nodes', async (t) => {
   await using program = dev;
   await program.prints(/The cluster is ready; the chain is n\d -> n\d/);
   // A node that stalls is left out of the chain at first.
-  await until('a chain of all nodes', async () => {
+  await poll('a chain of all nodes', async () => {
     const chain = await chainOf({ url: `http://127.0.0.1:${base}`, timeoutMs: 5000 });
     return chain?.order.length === NODES || null;
   });

@@ -17,6 +17,7 @@ import { type LocalCluster, makeLocalCluster } from '../../src/cli/local-cluster
 import type { Quorlite } from '../../src/index.ts';
 import { connect } from '../../src/sdk/remote/index.ts';
 import { until } from '../cluster/nodes.ts';
+import { poll } from '../cluster/poll.ts';
 import { STABLE_LEADER } from '../fault/cluster.ts';
 import { ObjectStorage, skip } from './object-storage.ts';
 
@@ -89,7 +90,7 @@ async function storedCities(): Promise<unknown> {
 
 async function stores(cities: number): Promise<void> {
   const look = async (): Promise<true | null> => ((await storedCities()) === cities ? true : null);
-  await until(`a backup with ${cities} cities`, look, LONG_MS);
+  await poll(`a backup with ${cities} cities`, look, LONG_MS);
 }
 
 /** Returns the leader's automatic backup status. */
@@ -102,13 +103,13 @@ async function status(): Promise<Status | null> {
 
 test('an unchanged database is not uploaded again', { skip }, async () => {
   await db.execute`INSERT INTO city VALUES ('Oslo', NULL)`;
-  const first = await until('a backup', async () => {
+  const first = await poll('a backup', async () => {
     const now = await status();
     return now !== null && now.last_upload_index >= db.index ? now : null;
   });
   assert.equal(await storedCities(), 1);
   for (let looks = 0, next = first.next_upload_time; looks < 3; looks++) {
-    next = await until('the next backup check', async () => {
+    next = await poll('the next backup check', async () => {
       const now = await status();
       assert.equal(now?.last_upload_time, first.last_upload_time);
       return now.next_upload_time > next ? now.next_upload_time : null;
@@ -124,13 +125,13 @@ test('a valid backup survives a storage crash during an upload', { skip }, async
   await db.execute`INSERT INTO city SELECT 'Bergen', randomblob(20000000)`;
   await killed;
   await db.execute`INSERT INTO city VALUES ('Tromsø', NULL)`;
-  await until('an error', async () => ((await status())?.last_error === '' ? null : true));
+  await poll('an error', async () => ((await status())?.last_error === '' ? null : true));
   await storage.start();
   // The stored backup must still be readable. It is usually the one from before the crash, but a
   // newer upload may already have replaced it, so the number of cities varies.
   assert(Number(await storedCities()) >= 1);
   await stores(3);
-  await until('the backup error to clear', async () =>
+  await poll('the backup error to clear', async () =>
     (await status())?.last_error === '' ? true : null,
   );
 });

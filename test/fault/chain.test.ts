@@ -7,6 +7,7 @@ import { test } from 'node:test';
 
 import { connect } from '../../src/sdk/remote/index.ts';
 import { until } from '../cluster/nodes.ts';
+import { poll } from '../cluster/poll.ts';
 import { FaultCluster } from './cluster.ts';
 import { numberIn, read } from './sql.ts';
 
@@ -17,13 +18,13 @@ test('a chain of real processes', async (t) => {
   await using db = connect({ nodes: [cluster.url(1)], discover: false });
   const order = cluster.nodes.map(({ spec }) => spec.id);
   const whole = (): Promise<true> =>
-    until('all nodes to be members', async () => {
+    poll('all nodes to be members', async () => {
       const all = await db.databases.list();
       return all.every(({ chain }) => chain?.order.join() === order.join()) || null;
     });
   // The tail refuses reads until it learns that it is a member again.
   const countOnTail = (): Promise<number> =>
-    until('the tail to answer', async () => numberIn(await read(cluster.url(2), 'weak', COUNT)));
+    poll('the tail to answer', async () => numberIn(await read(cluster.url(2), 'weak', COUNT)));
   await db.execute`CREATE TABLE t(x)`;
   await db.databases.configure('main', { protocol: 'chain', chain: { order } });
   await db.databases.create('other', { protocol: 'chain', chain: { order } });

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { until } from '../cluster/nodes.ts';
+import { poll } from '../cluster/poll.ts';
 import { FaultCluster, stableSpecs } from './cluster.ts';
 import { Load } from './load.ts';
 import { isAcknowledged, numberIn, read, write } from './sql.ts';
@@ -45,7 +45,7 @@ test('D9: wall clock jumps of hours do not affect elections or writes', { skip }
 
   clocks.set(lead.at, STEP_S);
   // Confirm that the node's clock really jumped; otherwise the checks below prove nothing.
-  await until('the clock of the leader to be ahead', async () => {
+  await poll('the clock of the leader to be ahead', async () => {
     const { node } = (await (await fetch(`${url}/status`)).json()) as {
       readonly node: { readonly current_time: string };
     };
@@ -61,7 +61,7 @@ test('D9: wall clock jumps of hours do not affect elections or writes', { skip }
   clocks.set(lead.at, 0);
   assert.deepEqual(await cluster.leader(), lead, 'a clock jump caused an election');
 
-  await until('the clock of the leader to agree', async () => {
+  await poll('the clock of the leader to agree', async () => {
     const text = await (await fetch(`${url}/metrics`)).text();
     return /^quorlite_clock_offset_seconds -?[01]\b/m.test(text) || null;
   });

@@ -8,7 +8,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 
 import { connect } from '../../src/sdk/remote/connect.ts';
-import { until } from '../cluster/nodes.ts';
+import { poll } from '../cluster/poll.ts';
 import { FaultCluster, stableSpecs } from './cluster.ts';
 
 const ROWS = 60_000;
@@ -64,7 +64,7 @@ test('loads, forks and restores write a database once on each node', { skip }, a
       await work();
       for (const at of ALL) {
         const { directory } = cluster.node(at).spec;
-        await until(`node ${at} to have ${copies} copies`, () => {
+        await poll(`node ${at} to have ${copies} copies`, () => {
           const stored = Math.round(bytesOutsideJournal(directory) / bytes);
           return stored === copies && readdirSync(`${directory}/snapshots`).length === 0
             ? true

@@ -5,8 +5,8 @@ import { statfsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { FREE_BYTES } from '../../src/base/disk/free-space.ts';
-import { until } from '../cluster/nodes.ts';
-import { runProgram } from '../cluster/program.ts';
+import { runAndListen } from '../../src/cli/run.suite.ts';
+import { poll } from '../cluster/poll.ts';
 import { FaultCluster, loopbackSpecs, STABLE_LEADER } from './cluster.ts';
 import { isolatedTest } from './isolated.ts';
 import { SmallDisk } from './small-disk.ts';
@@ -31,17 +31,15 @@ isolatedTest({
   own: 'mounts',
   needs: 'mount -t tmpfs -o size=1m tmpfs /tmp',
   scenario: async () => {
-    await using cluster = await FaultCluster.start((root) => loopbackSpecs(root, STABLE_LEADER));
-    await cluster.kill(0, 1, 2);
+    await using cluster = await FaultCluster.prepare((root) => loopbackSpecs(root, STABLE_LEADER));
     using stack = new DisposableStack();
     const disks = cluster.nodes.map(({ spec }) => stack.use(new SmallDisk(spec.directory, 150)));
     await cluster.restart(0, 1, 2);
-    cluster.exits.length = 0;
 
     const url = cluster.url(0);
-    const command = (...words: string[]) => runProgram(['database', ...words, '--url', url]);
+    const command = (...words: string[]) => runAndListen(['database', ...words, '--url', url]);
     const attempt = (sql: string, name = 'shop'): Promise<Answered> =>
-      until('a leader', async () => {
+      poll('a leader', async () => {
         const answer = await send(`${url}/db/execute?db=${name}`, JSON.stringify([sql]), 30_000);
         return PASSING.includes(answer.code) ? null : answer;
       });
@@ -50,11 +48,11 @@ isolatedTest({
       assert.ok(isAcknowledged(answer), `${sql}: ${answer.text}`);
     };
     const awaitTaken = (sql: string, name?: string) =>
-      until(sql, async () => isAcknowledged(await attempt(sql, name)) || null);
+      poll(sql, async () => isAcknowledged(await attempt(sql, name)) || null);
     const leaveFree = async (bytes: number): Promise<void> => {
       for (const disk of disks) disk.fill(bytes);
       for (const [at, { spec }] of cluster.nodes.entries())
-        await until('a full disk', async () => {
+        await poll('a full disk', async () => {
           if ((await cluster.state(at))?.diskLow) return true;
           // A checkpoint can free files of the journal before the node measures its space.
           if (freeBytesIn(spec.directory) >= FREE_BYTES.writes) disks[at]?.fill(bytes);
@@ -84,7 +82,7 @@ isolatedTest({
       // tidy-allow words: the condition is that nothing happens in this time
       await sleep(RECLAIM_MS);
     } while (cluster.nodes.some(({ spec }) => freeBytesIn(spec.directory) > MIB));
-    await until('a refusal', async () => (await attempt(TOUCH)).code === 'disk-full' || null);
+    await poll('a refusal', async () => (await attempt(TOUCH)).code === 'disk-full' || null);
     assert.equal((await attempt(`DELETE FROM other; ${INSERT}`)).code, 'disk-full');
     assert.match((await attempt('VACUUM')).text, /no space left|disk is full/);
     assert.equal(await ask(url, 'query?db=shop&level=strong', 'SELECT count(*) FROM other'), 1);

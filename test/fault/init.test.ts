@@ -17,6 +17,7 @@ import { promisify } from 'node:util';
 import { ROOT } from '../../scripts/root.ts';
 import { until } from '../cluster/nodes.ts';
 import { MAIN } from '../cluster/program.ts';
+import { repetitions } from '../soak.ts';
 import { isolatedTest, run } from './isolated.ts';
 import { Network, NETWORK_NEEDS } from './network.ts';
 
@@ -33,6 +34,9 @@ const START = `exec ${AS_USER} $(sed -n 's/^ExecStart=//p' ${UNIT}) --election-t
 
 /** Longer than a node keeps the connection of a peer that has not proved a current secret. */
 const REVOCATION_MS = 13_000;
+
+/** Each write costs a TLS handshake. */
+const WRITE_PAUSE_MS = repetitions({ usual: 400, soak: 100 });
 
 const read = (name: string): string => fs.readFileSync(`quorlite-cluster/${name}`, 'utf8');
 const hostOf = (machine: number): string => `10.77.0.${machine}`;
@@ -159,7 +163,7 @@ async function underLoad(work: () => Promise<void>): Promise<number> {
     while (!done.signal.aborted) {
       answers.push(await ask(machine, '/db/execute', 'INSERT INTO t VALUES (1)').catch(String));
       // tidy-allow words: this paces the load
-      await setTimeout(100);
+      await setTimeout(WRITE_PAUSE_MS);
     }
   });
   await Promise.all([work().finally(() => done.abort()), ...writers]);

@@ -7,10 +7,13 @@ import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
+import { setTimeout as pause } from 'node:timers/promises';
 
 import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { localCluster, type NodeSpec } from '../../src/cli/processes.ts';
 import { until } from '../cluster/nodes.ts';
+import { poll } from '../cluster/poll.ts';
+import { repetitions } from '../soak.ts';
 import { FaultCluster } from './cluster.ts';
 import { isAcknowledged, numberIn, read, write } from './sql.ts';
 
@@ -22,6 +25,9 @@ const MEGABYTES = Number(process.env['MEGABYTES'] ?? 20);
 
 /** A pause to let the disk recover: some disks stay slow for a while after heavy writes. */
 const REST_MS = MEGABYTES > 100 ? 20_000 : 0;
+
+/** A measurement needs a write at every moment. */
+const WRITE_PAUSE_MS = 'MEGABYTES' in process.env ? 0 : repetitions({ usual: 50, soak: 0 });
 
 /** Creates a SQLite file with incompressible rows. */
 function makeFile(directory: string): string {
@@ -75,6 +81,7 @@ test(`${MEGABYTES} MB are loaded, saved, forked and sent to a node during writes
       const answer = await write(cluster.url(count % 3), ['INSERT INTO w VALUES(1)']);
       assert(isAcknowledged(answer), answer.text);
       waits.push(performance.now() - before);
+      await pause(WRITE_PAUSE_MS);
     }
   })();
   const step = async (what: string, run: () => Promise<void>): Promise<void> => {
@@ -105,7 +112,7 @@ test(`${MEGABYTES} MB are loaded, saved, forked and sent to a node during writes
   await step('a new node', async () => {
     cluster.node(3).start();
     await cluster.ready(3);
-    await until(
+    await poll(
       'the new node to catch up',
       async () => ((await count(3, 'copy')) === MEGABYTES ? true : null),
       600_000,

@@ -5,6 +5,7 @@ import { renameSync, rmSync } from 'node:fs';
 import { test } from 'node:test';
 
 import { until } from '../cluster/nodes.ts';
+import { poll } from '../cluster/poll.ts';
 import { Program, runProgram } from '../cluster/program.ts';
 import { FaultCluster } from './cluster.ts';
 import { ask } from './sql.ts';
@@ -20,7 +21,7 @@ interface Report {
 
 /** Waits until the node's local copy has `rows` rows. */
 async function has(url: string, db: string, rows: number): Promise<void> {
-  await until(`${rows} rows of ${db} on ${url}`, async () => {
+  await poll(`${rows} rows of ${db} on ${url}`, async () => {
     try {
       return (await ask(url, `query?level=none&db=${db}`, COUNT)) === rows ? true : null;
     } catch {
@@ -63,7 +64,7 @@ test('recover turns one of three nodes into a joinable cluster with its data', a
   await cluster.kill(0, 1, 2);
   cluster.node(2).start();
   const logs = async (): Promise<unknown> => (await fetch(`${third}/debug/logs`)).json();
-  await until('n3 to answer without a majority', () => logs().catch(() => null));
+  await poll('n3 to answer without a majority', () => logs().catch(() => null));
   const early = await runProgram(['recover', '--data', kept, '--yes']);
   assert.match(early.stdout, /^n2 +- +does not answer\nn3 +20\d\d-/m);
   assert.match(early.stderr, /a majority is left \(n1, n3\)/);
@@ -104,7 +105,7 @@ test('recover turns one of three nodes into a joinable cluster with its data', a
   // A new leader knows nothing of a member that is down, and must not count the skipped indexes.
   await cluster.kill(0, 1, 2);
   await cluster.restart(0, 1);
-  const lag = await until('a leader to report the lag of n3', async () => {
+  const lag = await poll('a leader to report the lag of n3', async () => {
     const texts = [first, second].map(async (url) => (await fetch(`${url}/metrics`)).text());
     const pattern = /lag_entries\{database="main",member="n3"\} (\d+)/;
     return pattern.exec((await Promise.all(texts)).join(''))?.[1] ?? null;

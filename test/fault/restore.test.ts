@@ -7,6 +7,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 
 import { until } from '../cluster/nodes.ts';
+import { poll } from '../cluster/poll.ts';
 import { FaultCluster, loopbackSpecs, STABLE_LEADER } from './cluster.ts';
 import { Load } from './load.ts';
 
@@ -41,7 +42,7 @@ async function startOutdated(): Promise<Outdated> {
   await load.acknowledges(400);
   // Compaction waits for a checkpoint, which runs in the background.
   for (const at of cluster.others(away))
-    await until('the log to be compacted', async () => {
+    await poll('the log to be compacted', async () => {
       const state = await cluster.state(at);
       return state !== null && state.firstIndex > lastIndex + 1 ? true : null;
     });

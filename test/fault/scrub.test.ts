@@ -6,6 +6,7 @@ import fs from 'node:fs';
 import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 
+import { runAndListen } from '../../src/cli/run.suite.ts';
 import type { ScrubReport } from '../../src/cluster/scrub/report.ts';
 import { connect } from '../../src/sdk/remote/index.ts';
 import { until } from '../cluster/nodes.ts';
@@ -62,7 +63,7 @@ async function untilRepaired(url: string): Promise<number> {
 }
 
 async function says(url: string, words: string, expected = /^0: /): Promise<void> {
-  const { code, stdout, stderr } = await runProgram([...words.split(' '), '--url', url]);
+  const { code, stdout, stderr } = await runAndListen([...words.split(' '), '--url', url]);
   assert.match(`${code}: ${stdout}${stderr}`, expected);
 }
 

@@ -11,10 +11,14 @@ import { test } from 'node:test';
 
 import { connect } from '../../src/sdk/remote/index.ts';
 import { until } from '../cluster/nodes.ts';
+import { poll } from '../cluster/poll.ts';
+import { repetitions } from '../soak.ts';
 import { FaultCluster } from './cluster.ts';
 import { NatsServer } from './nats.ts';
+import { specsWithRoles } from './roles.ts';
 
-const ROWS = 400;
+/** The leader is killed after every 150 rows. */
+const ROWS = repetitions({ usual: 200, soak: 400 });
 
 interface Transaction {
   readonly id: string;
@@ -84,14 +88,14 @@ test('a sink receives every row in order despite sink and leader failures', asyn
   await received.has(ROWS);
   received.requireAll();
   assert.ok(received.repeated > 0);
-  const status = await until('the leader to report the unreachable sink', async () => {
+  const status = await poll('the leader to report the unreachable sink', async () => {
     const { at } = await cluster.leader();
     const answer = await fetch(`${cluster.url(at)}/status?key=sinks`);
     const sinks = (await answer.json()) as Record<string, Record<string, unknown>>;
     return Number(sinks['main.dead']?.['failures']) > 0 ? sinks : null;
   });
   assert.match(String(status['main.dead']?.['error']), /ECONNREFUSED/);
-  await until('the sink files to have all rows', () => countRowsInFiles(cluster) === ROWS || null);
+  await poll('the sink files to have all rows', () => countRowsInFiles(cluster) === ROWS || null);
 });
 
 /** Counts the distinct rows that the file sink has written, across all nodes. */
@@ -111,7 +115,7 @@ function countRowsInFiles(cluster: FaultCluster): number {
 
 test('NATS JetStream receives every row once, even across an outage', async () => {
   await using nats = await NatsServer.start();
-  await using cluster = await FaultCluster.start();
+  await using cluster = await FaultCluster.start(specsWithRoles(['voter']));
   await using db = connect({ nodes: cluster.urls, timeoutMs: 60_000 });
   const sinks = { nats: { url: `${nats.url}/shop`, retryMs: 50, retryMaxMs: 100 } };
   await db.databases.configure('main', { sinks });

@@ -18,6 +18,7 @@ import { isOwnerAlive } from '../../src/cluster/archive/takeover-notice.ts';
 import { LATEST } from '../../src/database/history/moment.ts';
 import { open, type OpenOptions, type Quorlite } from '../../src/index.ts';
 import { until } from '../cluster/nodes.ts';
+import { poll } from '../cluster/poll.ts';
 import { runProgram } from '../cluster/program.ts';
 
 const [KEY, NEW_KEY] = ['a'.repeat(32), 'b'.repeat(32)];
@@ -49,7 +50,7 @@ async function write(
     );
     return isOwn && span.end.index === index;
   };
-  await until('the upload', async () => (await has().catch(() => false)) || null);
+  await poll('the upload', async () => (await has().catch(() => false)) || null);
   return index;
 }
 

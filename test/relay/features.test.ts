@@ -14,15 +14,22 @@ import { after, test } from 'node:test';
 
 import { WebSocket } from 'ws';
 
+import { runAndListen } from '../../src/cli/run.suite.ts';
 import { RemoteDatabase } from '../../src/database/relay/remote-database.ts';
 import { connect, type Quorlite } from '../../src/sdk/remote/index.ts';
 import { until } from '../cluster/nodes.ts';
-import { runProgram } from '../cluster/program.ts';
+import { poll } from '../cluster/poll.ts';
 import { LibraryCluster } from '../library/nodes.ts';
+import { repetitions } from '../soak.ts';
 
 const HOLDERS = ['n2', 'n3', 'n4'];
-/** Rows of 4,000 bytes, which make 100 MB. */
-const ROWS = 25_000;
+/** Rows of 4,000 bytes, which make 100 MB. A result in one piece may have 64 MiB. */
+const RESULT_ROWS = 25_000;
+/** The rows of the large database. Even the usual 24 MB exceed all buffers on their way. */
+const ROWS = repetitions({ usual: 6000, soak: RESULT_ROWS });
+const MEGABYTES = (ROWS * 4000) / 1e6;
+const RESULT = `SELECT value AS id, v FROM generate_series(1, ${RESULT_ROWS})
+  CROSS JOIN t ON t.id = 1 + (value - 1) % ${ROWS}`;
 
 const root = await mkdtemp(join(tmpdir(), 'quorlite-relay-'));
 const [backups, archive, autoBackup] = ['backups', 'archive', 'backup.json'].map((name) =>
@@ -48,14 +55,14 @@ test('a result of 100 MB is streamed, and is refused in one piece', async () => 
   await large();
   const db = cluster.node(0).database('large');
   let count = 0;
-  for await (const row of db.stream<{ id: number; v: string }>('SELECT * FROM t'))
+  for await (const row of db.stream<{ id: number; v: string }>(RESULT))
     assert.deepEqual([row.id, row.v.length], [++count, 4000]);
-  assert.equal(count, ROWS);
+  assert.equal(count, RESULT_ROWS);
   const refusal = (at: number): Promise<string> =>
     cluster
       .node(at)
       .database('large')
-      .query('SELECT * FROM t')
+      .query(RESULT)
       .then(() => 'no refusal', String);
   const relayed = await refusal(0);
   assert.match(relayed, /large/);
@@ -82,16 +89,16 @@ test('readers that leave a stream free their threads', async () => {
   const db = cluster.node(0).database('large');
   // A node allows eight streams at a time.
   for (let round = 0; round < 12; round++)
-    for await (const row of db.stream('SELECT * FROM t')) if (row['id'] === 100) break;
+    for await (const row of db.stream(RESULT)) if (row['id'] === 100) break;
   assert.deepEqual(await db.query('SELECT sum(length(v)) AS n FROM t'), [{ n: 4000 * ROWS }]);
 });
 
-test('a backup of 100 MB waits for a slow client, and delays no write', async () => {
+test(`a backup of ${MEGABYTES} MB waits for a slow client, and delays no write`, async () => {
   const db = await large();
   const expected = await digestOf(await backUp(`http://${cluster.urls[1]}`));
   const paused = await backUp(url);
   for (let id = 1; id <= 50; id++)
-    await db.execute('UPDATE t SET v = hex(randomblob(2000)) WHERE id = ?', [id * 500]);
+    await db.execute('UPDATE t SET v = hex(randomblob(2000)) WHERE id = ?', [(id * ROWS) / 50]);
   assert.equal(await digestOf(paused), expected);
 });
 
@@ -105,7 +112,7 @@ test('clients that leave a backup free their threads', async () => {
   assert.equal(await digestOf(await backUp(relayed)), await digestOf(await backUp(own)));
 });
 
-test('a database of 100 MB is forked, loaded and compared', async () => {
+test(`a database of ${MEGABYTES} MB is forked, loaded and compared`, async () => {
   const db = await large();
   const file = join(root, 'large.db');
   await db.backup(file);
@@ -210,10 +217,10 @@ test('a node writes automatic backups and the archive of a database that it lack
   await db.execute('CREATE TABLE t (v)');
   for (const count of [1, 2]) {
     await db.execute('INSERT INTO t VALUES (1)');
-    await until('the backup', () => countIn(join(backups, 'saved_db')) === count || null);
-    await until('the archive', async () => {
+    await poll('the backup', () => countIn(join(backups, 'saved_db')) === count || null);
+    await poll('the archive', async () => {
       const file = join(await own.folder(), 'restored.db');
-      await runProgram(['restore', file, '--from', from, '--db=saved']);
+      await runAndListen(['restore', file, '--from', from, '--db=saved']);
       return countIn(file) === count || null;
     });
   }
@@ -244,7 +251,7 @@ test('rights on tables hold', async () => {
 });
 
 function archiveWriterOf({ urls }: LibraryCluster): Promise<number> {
-  return until('a writer of the archive', async () => {
+  return poll('a writer of the archive', async () => {
     for (const [at, address] of urls.entries())
       if ((await (await fetch(`http://${address}/status`)).text()).includes('"isWriter":true'))
         return at;
@@ -260,7 +267,7 @@ async function create(name: string, settings: object = {}): Promise<Quorlite> {
   return db;
 }
 
-/** Returns the database of 100 MB, which the first call makes. */
+/** Returns the large database, which the first call makes. */
 async function large(): Promise<Quorlite> {
   if ((await client.databases.list()).some(({ name }) => name === 'large'))
     return client.database('large');
@@ -273,7 +280,7 @@ async function large(): Promise<Quorlite> {
 
 /** The node that makes a copy keeps it until the database has moved. */
 async function leftFirst(name: string): Promise<void> {
-  await until(`${name} to be on the other nodes`, async () => {
+  await poll(`${name} to be on the other nodes`, async () => {
     const nodes = (await client.databases.list()).find((one) => one.name === name)?.nodes;
     return nodes?.toSorted().join() === HOLDERS.join() || null;
   });

@@ -11,14 +11,15 @@ import { test, type TestContext } from 'node:test';
 import { World } from '../../sim/sidecar/world.ts';
 import { SYSTEM_CLOCK } from '../../src/base/system/system.ts';
 import { Table } from '../../src/programs/sidecar/rows/table.ts';
+import { repetitions } from '../soak.ts';
 import { shows } from './machines.ts';
 import { PYTHON_APPLICATION, PYTHON_TABLES } from './python.ts';
 import { series, TABLE } from './sql.ts';
 
-const BACKLOG = { transactions: 600, rowsEach: 100 };
+const BACKLOG = { transactions: repetitions({ usual: 300, soak: 600 }), rowsEach: 100 };
 
 /** The receiving machine is slow by this much, so that the backlog takes at least 9 s. */
-const THOUSAND_ROWS_MS = 150;
+const THOUSAND_ROWS_MS = 9000 / ((BACKLOG.transactions * BACKLOG.rowsEach) / 1000);
 
 /** With this many shards, one read of each returns the whole backlog. */
 const SHARDS = 12;

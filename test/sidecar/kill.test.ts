@@ -10,6 +10,7 @@ import { test, type TestContext } from 'node:test';
 
 import { STABLE_LEADER } from '../fault/cluster.ts';
 import { NatsServer } from '../fault/nats.ts';
+import { repetitions } from '../soak.ts';
 import { contentOf, rowsOf } from './content.ts';
 import { fileOf, Machines, statusWhen } from './machines.ts';
 import { PYTHON_APPLICATION, PYTHON_TABLES } from './python.ts';
@@ -20,7 +21,7 @@ const WRITE_MS = 1000 * Number(process.env['WRITE_SECONDS'] ?? 3);
  * The most transactions that a program writes in one outage. They arrive as one, so a long outage
  * on a slow machine would reach the limit that busy-timeout.test.ts has as an expected failure.
  */
-const OUTAGE_TRANSACTIONS = 500;
+const OUTAGE_TRANSACTIONS = repetitions({ usual: 200, soak: 500 });
 
 /**
  * A transaction committed by application.py. `start` and `end` are wall-clock times in ms. SQLite

@@ -5,6 +5,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { NodeSpec } from '../../src/cli/processes.ts';
 import type { SidecarStatus } from '../../src/programs/sidecar/status.ts';
 import { until } from '../cluster/nodes.ts';
+import { poll } from '../cluster/poll.ts';
 import { FaultCluster, loopbackSpecs, STABLE_LEADER } from '../fault/cluster.ts';
 import { contentOf, rowsOf } from './content.ts';
 
@@ -47,7 +48,7 @@ export function statusWhen(
     const status = (await (await fetch(`${url}/status?key=sidecar`)).json()) as SidecarStatus;
     return holds(status) ? status : null;
   };
-  return until(String(holds), look, TIMEOUT_MS);
+  return poll(String(holds), look, TIMEOUT_MS);
 }
 
 /** Waits until one node, other than those in `except`, runs the command. Returns its index. */
@@ -60,7 +61,7 @@ export function activeOf(cluster: FaultCluster, ...except: readonly number[]): P
     }
     return null;
   };
-  return until('an active node', look, TIMEOUT_MS);
+  return poll('an active node', look, TIMEOUT_MS);
 }
 
 /** Three sidecar processes, and an application connection to each one's file. */
@@ -113,7 +114,7 @@ export class Machines implements AsyncDisposable {
       const [first, ...others] = this.apps.map(contentOf);
       return others.every((other) => isDeepStrictEqual(other, first)) || null;
     };
-    await until('equal files', look, TIMEOUT_MS);
+    await poll('equal files', look, TIMEOUT_MS);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -8,8 +8,10 @@ import { test } from 'node:test';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 
 import { programFile } from '../../../src/base/system/package-files.ts';
+import { runAndListen } from '../../../src/cli/run.suite.ts';
 import { open } from '../../../src/index.ts';
 import { until } from '../nodes.ts';
+import { poll } from '../poll.ts';
 import { isAlive, Program } from '../program.ts';
 import { Machines } from './machines.ts';
 
@@ -50,9 +52,9 @@ test('the command is paused for as long as its node is', async () => {
   await knowsCommand(program);
   const isPaused = () => execFileSync('ps', ['-o', 'stat=', '-p', child]).includes('T');
   program.signal('SIGSTOP');
-  await until('the child to pause', () => isPaused() || null);
+  await poll('the child to pause', () => isPaused() || null);
   program.signal('SIGCONT');
-  await until('the child to continue', () => !isPaused() || null);
+  await poll('the child to continue', () => !isPaused() || null);
 });
 
 test('SIGINT reaches a program behind a shell that passes no signal on', async () => {
@@ -75,8 +77,8 @@ test('the command starts only when the cluster is restored from its archive', as
   {
     await using lost = await open({ directory: `${machines.root}/lost`, archive: archive.href });
     await lost.execute('CREATE TABLE t AS SELECT 42 AS n');
-    await until('the archive to have the table', async () => {
-      const { stdout } = await new Program(['archive', 'list', archive.href], '').ended();
+    await poll('the archive to have the table', async () => {
+      const { stdout } = await runAndListen(['archive', 'list', archive.href]);
       return /index [1-9]/.test(stdout) || null;
     });
   }

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { until } from '../nodes.ts';
+import { poll } from '../poll.ts';
 import { isAlive } from '../program.ts';
 import { Machines } from './machines.ts';
 
@@ -33,7 +34,7 @@ test('one copy runs, and its writes survive a kill, a handover and crashes', asy
       process.exit(5);
     });
   });
-  await until('three nodes', async () =>
+  await poll('three nodes', async () =>
     (await fetch(`${machines.url(first)}/readyz`).catch(() => null))?.ok ? true : null,
   );
   machines.programs[second].signal('SIGTERM');
@@ -43,7 +44,7 @@ test('one copy runs, and its writes survive a kill, a handover and crashes', asy
 
   const crashed = await machines.pid(third);
   process.kill(crashed, 'SIGKILL');
-  const again = await until('a restart', async () => {
+  const again = await poll('a restart', async () => {
     const pid = await machines.pid(third);
     return pid === crashed ? null : pid;
   });
@@ -51,7 +52,7 @@ test('one copy runs, and its writes survive a kill, a handover and crashes', asy
   const fourth = await machines.active(third);
   assert.deepEqual(await machines.call(fourth, all), [1, 2, 3]);
   await using client = machines.client(fourth);
-  await until('its node to lead', async () => {
+  await poll('its node to lead', async () => {
     const { store } = await (await fetch(`${machines.url(fourth)}/status?db=app`)).json();
     return store.leader.node_id === `m${fourth}` || null;
   });
@@ -80,7 +81,7 @@ test('a copy whose node was away commits nothing and is stopped', async () => {
 test('with --active all, copies see each other, and fail as SQLite does', async () => {
   await using machines = await Machines.make(3);
   machines.startAll(['--active', 'all', '--transaction-idle', '50s']);
-  for (const at of [0, 1, 2]) await until('a copy', () => machines.pid(at));
+  for (const at of [0, 1, 2]) await poll('a copy', () => machines.pid(at));
   await machines.call(0, ({ db }) => void db.exec('CREATE TABLE t(n); INSERT INTO t VALUES (0)'));
   const add = ({ db }) => {
     for (let count = 0; count < 30; count++) db.exec('UPDATE t SET n = n + 1');

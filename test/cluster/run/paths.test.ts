@@ -6,7 +6,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { after, before, describe, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 
-import { until } from '../nodes.ts';
+import { poll } from '../poll.ts';
 import { Program } from '../program.ts';
 import { Machines } from './machines.ts';
 
@@ -221,7 +221,7 @@ test('paths find their databases after a recovery, and after a restore', async (
     for (const path of paths)
       assert.equal(await machines.call(0, add, [path, row || path]), expected(path));
     paths.reverse();
-    await until('the archive to have everything', async () => {
+    await poll('the archive to have everything', async () => {
       const status = await (await fetch(`${machines.url(0)}/status`)).json();
       return (status.archive?.lagMs ?? 0) === 0 || null;
     });
