@@ -62,17 +62,22 @@ export class OneMachineKubernetes {
    * the manifest that supplies the certificate, because a kept one expires.
    */
   async startPod(manifest: string, renewed: string = manifest): Promise<void> {
+    const read = (file: string): string => fs.readFileSync(this.#site.path(file), 'utf8');
+    await this.startPodWith(read(manifest), {
+      ...filesOf(read(manifest)),
+      [`${MACHINE_IP}.pem`]: filesOf(read(renewed))[`${MACHINE_IP}.pem`],
+    });
+  }
+
+  /** Like `startPod`, for the DaemonSet in `yaml`, with the files of a ConfigMap and a Secret. */
+  async startPodWith(yaml: string, files: Readonly<Record<string, string>>): Promise<void> {
     const site = this.#site;
-    const read = (file: string): string => fs.readFileSync(site.path(file), 'utf8');
-    const command = /- -ec\n +- \|\n(.*?)\n +env:/s.exec(read(manifest))?.[1];
+    const command = /- -ec\n +- \|\n(.*?)\n +env:/s.exec(yaml)?.[1];
     this.#write('pod', {
       'container.mjs': CONTAINER,
       command: `${MOUNTS}\n${must(command, () => 'The pod has no command')}`,
     });
-    this.#write('pod/etc/quorlite-manifest', {
-      ...filesOf(read(manifest)),
-      [`${MACHINE_IP}.pem`]: filesOf(read(renewed))[`${MACHINE_IP}.pem`],
-    });
+    this.#write('pod/etc/quorlite-manifest', files);
     const account = { token: 'token', 'ca.crt': this.#api.ca };
     this.#write('pod/run/secrets/kubernetes.io/serviceaccount', account);
     fs.mkdirSync(site.path('disk/quorlite'), { recursive: true });

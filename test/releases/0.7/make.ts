@@ -19,7 +19,7 @@ import { address, type Site } from '../site.ts';
 import { claimKey, KUBELET_DIRECTORY, MACHINE_IP, OneMachineKubernetes } from './kubernetes.ts';
 import * as setup from './setup.ts';
 
-const { ITEMS, listSettings, startWithArchive, startWithWitness, writesOf } = setup;
+const { ITEMS, killForPack, listSettings, startWithArchive, startWithWitness, writesOf } = setup;
 
 /** A machine of Kubernetes that was killed while a pod used the claim `data`. */
 export interface KeptClaims {
@@ -189,10 +189,4 @@ async function write(
   const shop = await describeVolume(folder);
   await pause(SETTLE_MS);
   return { main: await contentOf(site, 'main', n), shop };
-}
-
-/** Kills all nodes, and removes their sockets and links, which a pack cannot hold. */
-async function killForPack(site: Site): Promise<void> {
-  await killMachines(site);
-  await sh(site.directory, 'rm -rf mounts pod; find . -type s -delete');
 }

@@ -1,6 +1,7 @@
 // What make.ts and the tests share. Nodes have the directories and addresses of ../0.6/nodes.ts.
 
 import type { Program } from '../../cluster/program.ts';
+import { sh } from '../../volume/volume-test.ts';
 import { contentOf } from '../0.4/setup.ts';
 import { killMachines } from '../0.5/machines.ts';
 import { commandLineOf, describeExport, setVariables, WITNESS } from '../0.6/nodes.ts';
@@ -62,9 +63,15 @@ export async function shopContentOf(site: Site, n: number): Promise<ShopContent>
 
 /** Returns the stored settings of all volumes. */
 export async function listSettings(site: Site): Promise<object[]> {
-  const { stdout } = await site.run(['volume', 'status', '--json']);
+  const { stdout } = await site.call(['volume', 'status', '--json']);
   const { volumes } = JSON.parse(stdout) as { volumes: Record<string, unknown>[] };
   return volumes.map((volume) =>
     Object.fromEntries(Object.entries(volume).filter(([name]) => SETTINGS.includes(name))),
   );
+}
+
+/** Kills all nodes, and removes their sockets and links, which a pack cannot hold. */
+export async function killForPack(site: Site): Promise<void> {
+  await killMachines(site);
+  await sh(site.directory, 'rm -rf mounts pod; find . -type s -delete');
 }
