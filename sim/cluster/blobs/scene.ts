@@ -70,7 +70,7 @@ export class BlobScene extends ScriptSteps {
   }
 
   async active(): Promise<Machine> {
-    return (await this.#copy()).parts.machine;
+    return (await this.copy()).parts.machine;
   }
 
   /** Returns a member with the files on which the application does not run. */
@@ -81,14 +81,14 @@ export class BlobScene extends ScriptSteps {
 
   /** Returns the present group of the folder's database. */
   async group(): Promise<GroupId> {
-    return (await this.#copy()).parts.store.metadata.id;
+    return (await this.copy()).parts.store.metadata.id;
   }
 
   /** Runs programs in turn. Only the end of its tenure may interrupt one. */
   async run(...programs: readonly Program[]): Promise<void> {
     const { world, draw } = this;
     for (const program of programs) {
-      const copy = await this.#copy();
+      const copy = await this.copy();
       const { machine } = copy.parts;
       const idle = must(copy.idle, () => 'The copy is busy');
       const outcome = await Promise.race([
@@ -111,10 +111,10 @@ export class BlobScene extends ScriptSteps {
 
   /** Ends the tenure, so that the next one reads all files. */
   async reread(): Promise<void> {
-    const copy = await this.#copy();
+    const copy = await this.copy();
     copy.stop(0);
     await this.expect(() => (copy.isRunning ? 'the term does not end' : null));
-    await this.#copy();
+    await this.copy();
   }
 
   async setHistory(historyMs: number): Promise<void> {
@@ -207,7 +207,7 @@ export class BlobScene extends ScriptSteps {
 
   /** Waits until a machine has applied all changes of the folder. */
   async catchUp(machine: Machine): Promise<void> {
-    const { writtenIndex } = (await this.#copy()).parts.store.metadata;
+    const { writtenIndex } = (await this.copy()).parts.store.metadata;
     await this.expect(async () => {
       const outcome = await machine.ask(
         async ({ node }) => (await node.databases.find(FOLDER)).status().appliedIndex,
@@ -221,7 +221,7 @@ export class BlobScene extends ScriptSteps {
     await this.catchUp(machine);
     await this.pause(500);
     await recover(this.cluster, machine);
-    await this.#copy();
+    await this.copy();
   }
 
   /** Waits until all members run, and `check` has no complaint about any. */
@@ -236,7 +236,8 @@ export class BlobScene extends ScriptSteps {
     this.world.violate('blobs', await this.world.eventually(SOON_MS, look));
   }
 
-  async #copy(): Promise<VolumeInstance> {
+  /** Returns the running copy of the application, once it is idle. */
+  async copy(): Promise<VolumeInstance> {
     return must(await this.#application.idleCopy(), () => 'No copy runs');
   }
 }

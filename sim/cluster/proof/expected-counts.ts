@@ -49,6 +49,7 @@ export const EXPECTED_COUNTS: readonly ExpectedCounts[] = [
   { stories: 'recovery/', some: ['recoveries'] },
   { stories: 'redundancy/', some: ['redundancy: reports'] },
   { stories: 'rescue/', some: ['copies refused', 'past kept', 'undos gone'] },
+  { stories: 'script/cut-backlog', some: ['volume backlogs cut'] },
   { stories: 'script/', some: ['crash in restore staging'] },
   {
     stories: 'scrub,scrub/alone,scrub/lost,scrub/removal,scrub/stopped,scrub/leave',

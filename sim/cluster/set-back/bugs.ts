@@ -14,7 +14,7 @@ export const SET_BACK_BUGS: Readonly<Record<string, Bug>> = {
     edits: [[WATCH, 'scope.after(WAIT_MS[this.#stage],', 'scope.after(1e6,']],
   },
   'set-back: a database that elects before the catalog takes writes': {
-    story: 'set-back/late-majority',
+    story: 'set-back/late-catalog',
     edits: [[WATCH, "this.#stage === 'minority' && this.#hasMajority", 'false']],
   },
   'set-back: a command passes before the election': {
@@ -62,7 +62,7 @@ export const SET_BACK_BUGS: Readonly<Record<string, Bug>> = {
     edits: [[WATCH, 'await table.change(noted({ ahead }), STEP_MS);', 'return;']],
   },
   'set-back: the writer uploads before it has compared the logs': {
-    story: 'set-back/alone',
+    story: 'set-back/alone-row',
     edits: [[WATCH, 'this.#isCompared && known === null', 'true']],
   },
   'set-back: users and settings are not compared': {

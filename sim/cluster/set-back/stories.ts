@@ -49,7 +49,9 @@ const CHANGES: Readonly<Record<string, (db: Quorlite, id: number) => Promise<unk
 export const SET_BACK_STORIES: readonly Story[] = [
   storyOf('refusal', voters(3), tellRefusal),
   storyOf('alone', voters(1), tellRefusal),
-  storyOf('late-majority', voters(3), tellLateMajority),
+  storyOf('alone-row', voters(1), (steps) => tellRefusal(steps, 'row')),
+  storyOf('late-majority', voters(3), (steps) => tellLateMajority(steps, 0)),
+  storyOf('late-catalog', voters(3), (steps) => tellLateMajority(steps, 4000)),
   storyOf('witness', [...voters(2), 'witness'], tellLeadingWitness),
   storyOf('unarchived-witness', [...voters(2), 'witness'], tellUnarchivedMember),
   storyOf('unarchived-replica', [...voters(3), 'replica'], tellUnarchivedMember),
@@ -78,9 +80,11 @@ function storyOf(name: string, roles: Plan['roles'], tell: Script): Story {
 }
 
 /** No node takes even a first change, until the operator has chosen a way on. */
-async function tellRefusal(steps: ScriptSteps): Promise<void> {
+async function tellRefusal(
+  steps: ScriptSteps,
+  kind = steps.draw.pick(Object.keys(CHANGES)),
+): Promise<void> {
   const { cluster, world, draw, first } = steps;
-  const kind = draw.pick(Object.keys(CHANGES));
   const archived = await setBack(steps, kind);
   const starts = cluster.members.map((machine) => supervise(steps, machine, null));
   await expectRefusals(steps, 4000);
@@ -108,7 +112,7 @@ async function tellRefusal(steps: ScriptSteps): Promise<void> {
 }
 
 /** One node gets requests for a long time, before the others start. The catalog may elect last. */
-async function tellLateMajority(steps: ScriptSteps): Promise<void> {
+async function tellLateMajority(steps: ScriptSteps, catalogLagMs: number): Promise<void> {
   const { cluster, world, draw, first } = steps;
   const archived = await setBack(steps, draw.pick(Object.keys(CHANGES)));
   const late = cluster.members.filter((machine) => machine !== first);
@@ -120,7 +124,7 @@ async function tellLateMajority(steps: ScriptSteps): Promise<void> {
     for (const machine of cluster.members)
       lag.use(starve(machine, (group) => group === CLUSTER_GROUP));
     for (const machine of late) machine.start();
-    await world.sleep(draw.pick([0, 4000]));
+    await world.sleep(catalogLagMs);
   }
   await refusals;
   await expectProblem(steps, archived);

@@ -71,6 +71,7 @@ import {
   readArrivingCopy,
   readThroughOldLeader,
 } from '../scripted/teams.ts';
+import { becomeStrict, cutBacklog, writeAfterStaging } from '../scripted/volume-commits.ts';
 import {
   confirmAfterWrite,
   cutOffBefore,
@@ -142,6 +143,12 @@ export const SCRIPTED_STORIES: readonly Story[] = [
   scripted('script/twin-replica', { roles: ['voter'] }, syncWithTwin),
   storyOf('script/late-ctime', confirmAfterWrite, { roles: voters(3) }),
   storyOf('script/cut-off-fsync', cutOffWithFsync, { roles: voters(3), durability: 'fsync' }),
+  storyOf('script/cut-backlog', cutBacklog, { roles: ['voter'], durability: 'fsync' }),
+  storyOf('script/become-strict', becomeStrict, { roles: ['voter'], durability: 'fsync' }),
+  storyOf('script/write-after-staging', writeAfterStaging, {
+    roles: ['voter'],
+    hasLargeCommits: true,
+  }),
   storyOf('script/regrown-block', regrowBlock, { roles: ['voter'] }),
   storyOf('script/lost-replies', loseMetadataReplies, { roles: ['voter'] }),
   scripted('script/busy-scripts', { clients: ['scripts'], thinkMs: 20, workMs: 2000 }),

@@ -27,7 +27,7 @@ export const SURVIVOR_BUGS: Readonly<Record<string, Bug>> = {
     edits: [['cluster/archive/ahead.ts', 'own === null || own === end.digest', 'true']],
   },
   'survivor: a group that begins after the archive ends has a gap': {
-    story: 'survivor/one-database/same-number',
+    story: 'survivor/one-database/same-number-later',
     edits: [['cluster/archive/ahead.ts', 'end.index < record.begins', 'false']],
   },
   'survivor: what the archive has after a seal changes nothing': {

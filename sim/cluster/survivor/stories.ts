@@ -40,6 +40,11 @@ const ONE_DATABASE: Readonly<Record<string, TwoPasts>> = {
   blind: { archive: ['write'], node: ['write', 'load'], meeting: 'blind recovery' },
   'same-length': { archive: ['write'], node: ['write'], meeting: 'running' },
   'same-number': { archive: ['load'], node: ['write', 'write', 'load'], meeting: 'running' },
+  'same-number-later': {
+    archive: ['load'],
+    node: ['write', 'write', 'write', 'write', 'write', 'write', 'load'],
+    meeting: 'running',
+  },
   'forgotten-writes': {
     archive: ['write'],
     node: ['write', 'write', 'write', 'forget'],

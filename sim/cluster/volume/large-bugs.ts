@@ -21,7 +21,7 @@ export const LARGE_COMMIT_BUGS: Readonly<Record<string, Bug>> = {
     edits: [['volume/tables/staged-commit.ts', 'this.#sent = 0;', ';']],
   },
   'large commit: pages that have changed since their staging are committed': {
-    story: 'volume/large-brief',
+    story: 'script/write-after-staging',
     edits: [
       [
         'volume/core/commit-finder.ts',
