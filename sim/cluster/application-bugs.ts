@@ -40,6 +40,7 @@ export const APPLICATION_BUGS: Readonly<Record<string, Bug>> = {
   },
   'application: copies side by side read old data': {
     story: 'application/all',
+    seed: 2,
     edits: [[CONNECTION, 'writer === 0 && this.#lock === null', 'false']],
   },
   'application: a deposed copy goes on': {

@@ -228,6 +228,7 @@ export const DATABASE_BUGS: Readonly<Record<string, Bug>> = {
   },
   'replica: may be older than the marks': {
     story: 'replicas/moving',
+    seed: 3,
     edits: [[PAGES, 'index < this.#marks.since', 'false']],
   },
   'replica: keeps the marks across a snapshot': {
@@ -246,6 +247,7 @@ export const DATABASE_BUGS: Readonly<Record<string, Bug>> = {
   },
   'replica: reads the newest pages': {
     story: 'replicas/staying',
+    seed: 2,
     edits: [
       [PAGES, 'readPage(page, state.version,', 'readPage(page, this.#options.versions.committed,'],
     ],
@@ -256,6 +258,7 @@ export const DATABASE_BUGS: Readonly<Record<string, Bug>> = {
   },
   'replica: syncs from a node that lags': {
     story: 'replicas/moving',
+    seed: 2,
     edits: [
       [
         'database/requests/replicated-database.ts',

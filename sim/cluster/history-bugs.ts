@@ -27,6 +27,7 @@ export const HISTORY_BUGS: Readonly<Record<string, Bug>> = {
   },
   'history: a replay ends within a transaction': {
     story: 'clients/past',
+    seed: 2,
     edits: [[REPLAY, 'if (entry.ends)', 'if (true)']],
   },
   'history: an index before a load means the load': {
@@ -115,6 +116,7 @@ export const HISTORY_BUGS: Readonly<Record<string, Bug>> = {
   },
   'archive: trusts the order of a listing': {
     story: 'archive/settings',
+    seed: 2,
     edits: [[ENCRYPTED, 'all.sort((a, b) => a - b)', 'all']],
   },
   'archive: trusts a store that ignores conditions': {

@@ -25,6 +25,24 @@ export function insertOf({ rows, bytes }: { rows: number; bytes: number }, table
     INSERT INTO ${table} SELECT random(), randomblob(${bytes}) FROM n`;
 }
 
+/** Another process writes a commit to the WAL, and dies before it tells the others. */
+export function commitUnannounced(
+  recording: Recording,
+  { path, sql, draw }: { readonly path: string; readonly sql: string; readonly draw: Draw },
+): void {
+  const other = new Recording(recording.folder, draw);
+  const calls = other.withSqlite((open) => {
+    const connection = open(path);
+    connection.exec(`PRAGMA locking_mode = EXCLUSIVE; PRAGMA wal_autocheckpoint = 0; ${sql}`);
+    const made = [...other.calls];
+    connection.close();
+    return made;
+  });
+  const handle = recording.open(`${path}-wal`);
+  for (const { call } of calls) if (call.kind === 'write') recording.add({ ...call, handle });
+  recording.add({ kind: 'close', handle });
+}
+
 /** How an application uses SQLite. */
 export interface SqliteHabits {
   readonly journalModes: readonly string[];
@@ -138,25 +156,13 @@ export class SqliteProgram {
     return 'joint commit';
   }
 
-  /** Another process writes a commit to the WAL, and dies before it tells the others. */
   #commitUnannounced(path: string): string {
-    const recording = this.#recording;
-    const other = new Recording(recording.folder, this.#draw);
     const sql = this.#draw.pick([
       'DELETE FROM t',
       insertOf({ rows: 4, bytes: 3000 }),
       'UPDATE t SET k = random()',
     ]);
-    const calls = other.withSqlite((open) => {
-      const connection = open(path);
-      connection.exec(`PRAGMA locking_mode = EXCLUSIVE; PRAGMA wal_autocheckpoint = 0; ${sql}`);
-      const made = [...other.calls];
-      connection.close();
-      return made;
-    });
-    const handle = recording.open(`${path}-wal`);
-    for (const { call } of calls) if (call.kind === 'write') recording.add({ ...call, handle });
-    recording.add({ kind: 'close', handle });
+    commitUnannounced(this.#recording, { path, sql, draw: this.#draw });
     this.#knowsWal = false;
     return 'unannounced commit';
   }

@@ -121,6 +121,7 @@ export const BLOB_BUGS: Readonly<Record<string, Bug>> = {
   },
   'blobs: a node that lags deletes what it has fetched': {
     story: 'blobs/return',
+    seed: 2,
     edits: [[COLLECTION, 'await this.#catchUp(replica);', '']],
   },
   'blobs: nothing is deleted': {

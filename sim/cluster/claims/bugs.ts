@@ -62,6 +62,7 @@ export const CLAIMS_BUGS: Readonly<Record<string, Bug>> = {
   },
   'claims: steps trust the caches': {
     story: 'claims',
+    seed: 2,
     edits: [[CONTROLLER, 'await watches.reread(due.facts)', 'due.facts']],
   },
 };

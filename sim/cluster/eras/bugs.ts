@@ -20,6 +20,7 @@ export const ERA_BUGS: Readonly<Record<string, Bug>> = {
   },
   'eras: a time follows the database, not the name': {
     story: 'eras/short',
+    seed: 3,
     edits: [
       [
         TIMELINE,

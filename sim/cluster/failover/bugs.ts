@@ -38,6 +38,7 @@ export const FAILOVER_BUGS: Readonly<Record<string, Bug>> = {
   },
   'failover: the leader calls only holders': {
     story: 'failover/idle',
+    seed: 2,
     edits: [[ROLL_CALL, 'await watch.claimsOf(id);', '']],
   },
   'failover: a false verdict repeats itself': {
@@ -66,6 +67,7 @@ export const FAILOVER_BUGS: Readonly<Record<string, Bug>> = {
   },
   'failover: pods move to outdated machines': {
     story: 'failover/rollout',
+    seed: 2,
     edits: [[RULES, '!givesWay || isNeeded', 'true']],
   },
   'failover: a node stops before its pods': {

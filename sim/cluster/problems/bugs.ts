@@ -27,6 +27,7 @@ export const PROBLEM_BUGS: Readonly<Record<string, Bug>> = {
   },
   'problems: a loss that arrives during a sending is forgotten': {
     story,
+    seed: 2,
     edits: [[OUTBOX, 'if (stored.includes(loss)) ', '']],
   },
   'problems: a stored loss stays in the file': {

@@ -19,6 +19,7 @@ export const RECOVERY_BUGS: Readonly<Record<string, Bug>> = {
   },
   'recovery: a new node joins before the end': {
     story: 'recovery/databases',
+    seed: 3,
     edits: [['node/join-guard.ts', 'databases.recovering === null', 'true']],
   },
   'recovery: the archive replaces later writes of the recovered node': {
@@ -35,6 +36,7 @@ export const RECOVERY_BUGS: Readonly<Record<string, Bug>> = {
   },
   'recovery: a volume shows files of a lost period': {
     story: 'recovery/volume',
+    seed: 3,
     edits: [['node/recovery/volumes.ts', 'await noteLostPeriod(parts, volume, clockMs);', '']],
   },
   'recovery: a volume keeps the end of each log': {

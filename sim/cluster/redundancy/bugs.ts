@@ -6,10 +6,12 @@ import type { Bug } from '../bug.ts';
 export const REDUNDANCY_BUGS: Readonly<Record<string, Bug>> = {
   'redundancy: answers from different instants are compared': {
     story: 'redundancy/busy',
+    seed: 2,
     edits: [['cluster/redundancy/redundancy.ts', "report.state === 'healthy'", 'true']],
   },
   'redundancy: a lagging node reports on its own catalog': {
     story: 'redundancy/busy',
+    seed: 2,
     edits: [['cluster/redundancy/gathering.ts', 'this.#fetched?.groups ?? ', '']],
   },
   'redundancy: a witness that has given up still counts': {

@@ -32,6 +32,7 @@ export const RENEWAL_BUGS: Readonly<Record<string, Bug>> = {
   },
   'past: a snapshot starts no fetch': {
     story: 'renewal/losses',
+    seed: 3,
     edits: [[EXCHANGE, '(group);\n    this.#submit([group]);', '(group);']],
   },
   'past: an undo arrives without its reservation': {

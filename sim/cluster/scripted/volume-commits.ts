@@ -4,13 +4,19 @@ import { assert, must } from '../../../src/base/pure/assert.ts';
 import { Shipper } from '../../../src/volume/store/shipper.ts';
 import { inodeAt } from '../../volume/folder.ts';
 import type { Recording } from '../../volume/recording.ts';
-import { insertOf, TABLE } from '../../volume/sqlite-program.ts';
+import { commitUnannounced, insertOf, TABLE } from '../../volume/sqlite-program.ts';
 import { append, type Program } from '../blobs/programs.ts';
 import type { BlobScene } from '../blobs/scene.ts';
 import { intercept } from '../intercept.ts';
 
 /** With this delay, all changes of a program are in the queue together. */
 const BACKLOG_MS = 100;
+
+/** A database that shrinks when its rows are deleted. */
+const SHRINKING = `PRAGMA auto_vacuum = 1; PRAGMA journal_mode = WAL; ${TABLE}`;
+
+const MANY_ROWS = insertOf({ rows: 15, bytes: 3000 });
+const ONE_ROW = insertOf({ rows: 1, bytes: 10 });
 
 /** With `fsync`, the tenure ends after each transaction of a backlog in turn. */
 export async function cutBacklog(scene: BlobScene): Promise<void> {
@@ -48,7 +54,7 @@ export async function becomeStrict(scene: BlobScene): Promise<void> {
 
 /** A sync stages the pages of a large commit, and SQLite writes one more without another sync. */
 export async function writeAfterStaging(scene: BlobScene): Promise<void> {
-  await scene.run(sqlOn('large.db', `${TABLE}; ${insertOf({ rows: 15, bytes: 3000 })}`));
+  await scene.run(sqlOn('large.db', `${TABLE}; ${MANY_ROWS}`));
   await scene.run((recording, draw) => {
     sqlOn('large.db', 'PRAGMA synchronous = OFF; UPDATE t SET v = randomblob(3000)')(
       recording,
@@ -58,6 +64,54 @@ export async function writeAfterStaging(scene: BlobScene): Promise<void> {
     recording.promise();
   });
   await scene.reread();
+}
+
+/** With `fsync`, one transaction has a commit that adds pages, and one that cuts them off. */
+export async function growAndShrink(scene: BlobScene): Promise<void> {
+  await scene.run(sqlOn('wal.db', SHRINKING));
+  await scene.run(
+    sqlOn('wal.db', `PRAGMA synchronous = NORMAL; ${`${MANY_ROWS}; DELETE FROM t;`.repeat(3)}`),
+  );
+  await scene.reread();
+}
+
+/** A commit cuts pages off, but its process dies too early, and the next commit replaces it. */
+export async function takeBackCut(scene: BlobScene): Promise<void> {
+  const path = 'wal.db';
+  await scene.run(sqlOn(path, `${SHRINKING}; ${MANY_ROWS}`), (recording, draw) => {
+    const connection = recording.withSqlite((open) => open(path));
+    recording.withSqlite(() => connection.exec(`PRAGMA locking_mode = EXCLUSIVE; ${ONE_ROW}`));
+    commitUnannounced(recording, { path, sql: 'DELETE FROM t', draw });
+    recording.withSqlite(() => {
+      connection.exec(ONE_ROW);
+      recording.promise();
+      connection.close();
+    });
+  });
+  await scene.reread();
+}
+
+/** A tenure ends just after a commit. The past of the next tenure must have that commit. */
+export async function endAfterCommit(scene: BlobScene): Promise<void> {
+  await scene.run(sqlOn('wal.db', SHRINKING));
+  await scene.pause(5000);
+  await scene.run((recording) => {
+    const calls = recording.withSqlite((open) => {
+      const connection = open('wal.db');
+      connection.exec(`PRAGMA locking_mode = EXCLUSIVE; ${ONE_ROW}`);
+      recording.promise();
+      const beforeClose = [...recording.calls];
+      connection.close();
+      return beforeClose;
+    });
+    recording.calls = calls;
+    recording.folder = must(calls.at(-1), () => 'SQLite has made no call').folder;
+  });
+  await scene.reread();
+  await scene.run(append('log', 100));
+  const timeMs = await scene.moment();
+  await scene.run(append('log', 100));
+  await scene.expectExport(await scene.active(), { timeMs, waitMs: 0 });
 }
 
 function sqlOn(path: string, sql: string): Program {
@@ -77,7 +131,7 @@ const commitAndLog: Program = (recording, draw) => {
     const connection = open('wal.db');
     connection.exec('PRAGMA locking_mode = EXCLUSIVE; PRAGMA synchronous = NORMAL');
     for (const position of positions) {
-      connection.exec(insertOf({ rows: 1, bytes: 10 }));
+      connection.exec(ONE_ROW);
       const { size } = inodeAt(recording.folder, log).content;
       recording.write(log, position === 'end' ? size : position, Uint8Array.of(draw.below(256)));
     }

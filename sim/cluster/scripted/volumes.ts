@@ -61,6 +61,18 @@ export async function regrowBlock(scene: BlobScene): Promise<void> {
   await scene.reread();
 }
 
+/** A read follows a write to the same bytes, which still waits in the queue. */
+export async function readOwnWrite(scene: BlobScene): Promise<void> {
+  await scene.run(append('small', 1000));
+  await scene.reread();
+  await scene.run((recording) => {
+    const handle = recording.open('small');
+    recording.write(handle, 100, new Uint8Array(100));
+    recording.add({ kind: 'read', handle, position: 0, length: 1000 });
+    recording.add({ kind: 'close', handle });
+  });
+}
+
 /** A call that changes only a ctime follows a write, and then the machine is cut off. */
 export async function confirmAfterWrite(scene: BlobScene): Promise<void> {
   await scene.run(append('log', 100), append('other', 100));

@@ -49,6 +49,7 @@ export const SET_BACK_BUGS: Readonly<Record<string, Bug>> = {
   },
   'set-back: a node with --restore-from guards no writes at first': {
     story: 'set-back/restore-option',
+    seed: 3,
     edits: [
       [
         'cluster/archive/service.ts',
@@ -67,6 +68,7 @@ export const SET_BACK_BUGS: Readonly<Record<string, Bug>> = {
   },
   'set-back: users and settings are not compared': {
     story: 'set-back/alone',
+    seed: 2,
     edits: [['cluster/archive/ahead.ts', "order === 'archive' || ", '']],
   },
   'set-back: the application runs on': {

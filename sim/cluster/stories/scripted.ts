@@ -71,13 +71,21 @@ import {
   readArrivingCopy,
   readThroughOldLeader,
 } from '../scripted/teams.ts';
-import { becomeStrict, cutBacklog, writeAfterStaging } from '../scripted/volume-commits.ts';
+import {
+  becomeStrict,
+  cutBacklog,
+  endAfterCommit,
+  growAndShrink,
+  takeBackCut,
+  writeAfterStaging,
+} from '../scripted/volume-commits.ts';
 import {
   confirmAfterWrite,
   cutOffBefore,
   cutOffWithFsync,
   delayOwner,
   loseMetadataReplies,
+  readOwnWrite,
   regrowBlock,
 } from '../scripted/volumes.ts';
 import { shiftClocks, starve, stopQuietly } from '../scripted/warnings.ts';
@@ -149,6 +157,10 @@ export const SCRIPTED_STORIES: readonly Story[] = [
     roles: ['voter'],
     hasLargeCommits: true,
   }),
+  storyOf('script/grow-and-shrink', growAndShrink, { roles: ['voter'], durability: 'fsync' }),
+  storyOf('script/cut-taken-back', takeBackCut, { roles: ['voter'] }),
+  storyOf('script/end-after-commit', endAfterCommit, { roles: ['voter'] }),
+  storyOf('script/read-own-write', readOwnWrite, { roles: ['voter'] }),
   storyOf('script/regrown-block', regrowBlock, { roles: ['voter'] }),
   storyOf('script/lost-replies', loseMetadataReplies, { roles: ['voter'] }),
   scripted('script/busy-scripts', { clients: ['scripts'], thinkMs: 20, workMs: 2000 }),

@@ -19,6 +19,7 @@ export const WITNESS_BUGS: Readonly<Record<string, Bug>> = {
   },
   'witness: it collects the blobs of the entries that it keeps': {
     story: 'survival/files',
+    seed: 2,
     edits: [['database/blobs/handoff-blobs.ts', 'all.addAll(ids);', '']],
   },
   'witness: a loaded database gives it only a position': {

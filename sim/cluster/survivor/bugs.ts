@@ -8,10 +8,12 @@ export const SURVIVOR_BUGS: Readonly<Record<string, Bug>> = {
   },
   'survivor: a late archive counts only if the command reads it': {
     story: 'survivor/late-archive',
+    seed: 2,
     edits: [['node/recovery/finish.ts', 'access === null && survived', 'survived']],
   },
   'survivor: a volume and a database with one number are the same': {
     story: 'survivor/two-pasts/same-numbers',
+    seed: 2,
     edits: [['node/recovery/strangers.ts', 'settings.volume !== volume', 'false']],
   },
   'survivor: two databases with one number are the same': {
@@ -32,6 +34,7 @@ export const SURVIVOR_BUGS: Readonly<Record<string, Bug>> = {
   },
   'survivor: what the archive has after a seal changes nothing': {
     story: 'survivor/one-database/early-seal',
+    seed: 2,
     edits: [['cluster/archive/ahead.ts', "rest === 'ended' && blocks.length === 0", 'false']],
   },
   'survivor: a gap hides a set-back': {

@@ -20,7 +20,7 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
     edits: [[WAL, 'changed.addAll(this.#frames.slice(this.#committedFrames, end));', '']],
   },
   'volume: pages that a WAL commit cut off stay away': {
-    story: 'volume/wal',
+    story: 'script/cut-taken-back',
     edits: [
       [FINDER, 'changed.addAll(pagesAfter({ after: this.#pageCount, last: pageCount }));', ''],
     ],
@@ -31,10 +31,12 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
   },
   'volume: a WAL commit changes the main file': {
     story: 'volume/wal',
+    seed: 3,
     edits: [[FINDER, 'yield* this.#preserve(changed);', '']],
   },
   'volume: close does not wait': {
     story: 'script/cut-off-close',
+    seed: 2,
     edits: [[WAITS, 'closeWaits(call)', 'false']],
   },
   'volume: rename does not wait': {
@@ -73,6 +75,7 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
   },
   'volume: hold misses the last call': {
     story: 'volume/brief-hold',
+    seed: 3,
     edits: [[RETURNED, 'this.#count = sent', 'this.#count = this.#sentBefore']],
   },
   'volume: gate does not wait for a majority': {
@@ -85,6 +88,7 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
   },
   'volume: gate takes later messages as durable': {
     story: 'volume/brief-gate',
+    seed: 2,
     edits: [[GATE, 'this.#pending.delete(shipment)', 'this.#pending.clear()']],
   },
   'volume: gate lets an end pass': {
@@ -111,6 +115,7 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
   },
   'volume: gate joins commits with the older page': {
     story: 'volume/gate-alone',
+    seed: 2,
     edits: [
       [
         BATCH,
@@ -120,7 +125,7 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
     ],
   },
   'volume: gate keeps pages that were cut off': {
-    story: 'volume/gate-alone',
+    story: 'script/grow-and-shrink',
     edits: [[BATCH, 'page <= pageCount', 'true']],
   },
   'volume: gate reads pages before their commit': {
@@ -128,7 +133,7 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
     edits: [[QUEUE, 'one.changesAnyOf(asked.numbers)', 'false']],
   },
   'volume: a read overtakes a write': {
-    story: 'volume/wal',
+    story: 'script/read-own-write',
     edits: [[QUEUE, 'batch.contentChangesOf(question.ino)', '[]']],
   },
   'volume: a truncation leaves a block whole': {
@@ -160,10 +165,11 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
   },
   'volume: restore is undone with the restored files': {
     story: 'volume/restores-alone',
+    seed: 2,
     edits: [['volume/past/moment.ts', 'namedMs >= (metadata.endedMs ?? Infinity)', 'false']],
   },
   'volume: restore lacks the last commits of a term': {
-    story: 'volume/restores-alone',
+    story: 'script/end-after-commit',
     edits: [['volume/tables/positions.ts', "this.#changed.add(String(row['token']));", ';']],
   },
   'volume: restore takes what the archive has of each database': {
@@ -182,6 +188,7 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
   },
   'volume: begins empty although a node has files': {
     story: 'script/late-owner',
+    seed: 2,
     edits: [
       ['volume/tables/folder-choice.ts', 'fingerprint === null && owners.length > 0', 'false'],
     ],

@@ -32,6 +32,7 @@ export const LARGE_COMMIT_BUGS: Readonly<Record<string, Bug>> = {
   },
   'large commit: the scratch file is freed before the checkpoint': {
     story: 'volume/large-brief',
+    seed: 2,
     edits: [
       [
         'volume/core/commit-finder.ts',
@@ -42,6 +43,7 @@ export const LARGE_COMMIT_BUGS: Readonly<Record<string, Bug>> = {
   },
   'large commit: pages are staged before the earlier commits': {
     story: 'volume/large-gate',
+    seed: 2,
     edits: [
       [
         'volume/store/store.ts',
@@ -52,6 +54,7 @@ export const LARGE_COMMIT_BUGS: Readonly<Record<string, Bug>> = {
   },
   'large commit: it gets no position': {
     story: 'volume/large-past',
+    seed: 2,
     edits: [
       ['volume/tables/positions.ts', 'await staged.commit();', 'return await staged.commit();'],
     ],
