@@ -21,9 +21,11 @@ const HUNG_MS = 35_000;
 export async function readFromArchive(scene: ScrubScene): Promise<void> {
   const { blobs } = scene;
   const { cluster, world, draw } = blobs;
-  // The bucket fails at random only while the world works. The upload must arrive first.
+  // The bucket fails at random only while the world works. The upload must arrive first, and a
+  // fault during the start of the cluster may still delay it.
   world.isWorking = false;
   await blobs.run(upload('file'));
+  await blobs.expect(() => (cluster.bucket.blobUploads.length > 0 ? null : 'no blob is archived'));
   await blobs.pause(10_000);
   const [ref] = blobs.model.liveIn(await blobs.group());
   const reader = await BlobReader.start(
