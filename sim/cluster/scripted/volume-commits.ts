@@ -91,28 +91,30 @@ export async function takeBackCut(scene: BlobScene): Promise<void> {
   await scene.reread();
 }
 
-/** A tenure ends just after a commit. The past of the next tenure must have that commit. */
+/** A tenure ends just after a commit. The past must have that commit, and the next tenure's. */
 export async function endAfterCommit(scene: BlobScene): Promise<void> {
   await scene.run(sqlOn('wal.db', SHRINKING));
   await scene.pause(5000);
-  await scene.run((recording) => {
-    const calls = recording.withSqlite((open) => {
-      const connection = open('wal.db');
-      connection.exec(`PRAGMA locking_mode = EXCLUSIVE; ${ONE_ROW}`);
-      recording.promise();
-      const beforeClose = [...recording.calls];
-      connection.close();
-      return beforeClose;
-    });
-    recording.calls = calls;
-    recording.folder = must(calls.at(-1), () => 'SQLite has made no call').folder;
-  });
+  await scene.run(commitWithoutClosing);
   await scene.reread();
-  await scene.run(append('log', 100));
+  await scene.run(commitWithoutClosing);
   const timeMs = await scene.moment();
-  await scene.run(append('log', 100));
+  await scene.pause(5000);
   await scene.expectExport(await scene.active(), { timeMs, waitMs: 0 });
 }
+
+const commitWithoutClosing: Program = (recording) => {
+  const calls = recording.withSqlite((open) => {
+    const connection = open('wal.db');
+    connection.exec(`PRAGMA locking_mode = EXCLUSIVE; ${ONE_ROW}`);
+    recording.promise();
+    const beforeClose = [...recording.calls];
+    connection.close();
+    return beforeClose;
+  });
+  recording.calls = calls;
+  recording.folder = must(calls.at(-1), () => 'SQLite has made no call').folder;
+};
 
 function sqlOn(path: string, sql: string): Program {
   return (recording) =>

@@ -61,14 +61,14 @@ export async function regrowBlock(scene: BlobScene): Promise<void> {
   await scene.reread();
 }
 
-/** A read follows a write to the same bytes, which still waits in the queue. */
+/** With `fsync`, a read follows a write whose file is closed, and which waits in the queue. */
 export async function readOwnWrite(scene: BlobScene): Promise<void> {
   await scene.run(append('small', 1000));
   await scene.reread();
-  await scene.run((recording) => {
+  await scene.run((recording, draw) => {
+    append('small', 100)(recording, draw);
     const handle = recording.open('small');
-    recording.write(handle, 100, new Uint8Array(100));
-    recording.add({ kind: 'read', handle, position: 0, length: 1000 });
+    recording.add({ kind: 'read', handle, position: 0, length: 1100 });
     recording.add({ kind: 'close', handle });
   });
 }

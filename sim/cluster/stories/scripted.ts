@@ -160,7 +160,7 @@ export const SCRIPTED_STORIES: readonly Story[] = [
   storyOf('script/grow-and-shrink', growAndShrink, { roles: ['voter'], durability: 'fsync' }),
   storyOf('script/cut-taken-back', takeBackCut, { roles: ['voter'] }),
   storyOf('script/end-after-commit', endAfterCommit, { roles: ['voter'] }),
-  storyOf('script/read-own-write', readOwnWrite, { roles: ['voter'] }),
+  storyOf('script/read-own-write', readOwnWrite, { roles: ['voter'], durability: 'fsync' }),
   storyOf('script/regrown-block', regrowBlock, { roles: ['voter'] }),
   storyOf('script/lost-replies', loseMetadataReplies, { roles: ['voter'] }),
   scripted('script/busy-scripts', { clients: ['scripts'], thinkMs: 20, workMs: 2000 }),

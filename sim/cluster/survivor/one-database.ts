@@ -18,6 +18,8 @@ type Meeting = 'recovery' | 'blind recovery' | 'running' | 'too late';
 
 /** One course of the story. */
 export interface TwoPasts {
+  /** What happens before the pasts part, after two writes. */
+  readonly shared?: readonly Step[];
   readonly archive: readonly Step[];
   readonly node: readonly Step[];
   readonly meeting: Meeting;
@@ -33,7 +35,7 @@ export async function tellOneDatabase(scene: AttachScene, pasts: TwoPasts): Prom
   const survivor = draw.pick(scene.hosts);
   world.isWorking = false;
   await scene.insist(survivor, 'create', ({ db }) => db.databases.create(NAME));
-  await take(scene, survivor, { steps: ['write', 'write'], firstId: 1 });
+  await take(scene, survivor, { steps: ['write', 'write', ...(pasts.shared ?? [])], firstId: 1 });
   const archived = await setBackAfter(scene, () =>
     take(scene, survivor, { steps: pasts.archive, firstId: 10 }),
   );

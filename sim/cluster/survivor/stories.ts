@@ -40,7 +40,9 @@ const ONE_DATABASE: Readonly<Record<string, TwoPasts>> = {
   blind: { archive: ['write'], node: ['write', 'load'], meeting: 'blind recovery' },
   'same-length': { archive: ['write'], node: ['write'], meeting: 'running' },
   'same-number': { archive: ['load'], node: ['write', 'write', 'load'], meeting: 'running' },
+  // Only a first load begins at a random index, so here the node's log begins above the archive's.
   'same-number-later': {
+    shared: ['load'],
     archive: ['load'],
     node: ['write', 'write', 'write', 'write', 'write', 'write', 'load'],
     meeting: 'running',
