@@ -8,11 +8,18 @@ import { ROOT } from '../root.ts';
 import { filesOfList, listOf } from './lists.ts';
 import { listTests } from './tiers.ts';
 
-test('listOf() goes by the path, and keeps each quick file on the first list', () => {
-  assert.equal(listOf({ path: 'test/new/a.test.ts', tier: 'long' }), 'first');
-  assert.equal(listOf({ path: 'test/releases/a.test.ts', tier: 'long' }), 'second');
-  assert.equal(listOf({ path: 'test/releases/a.test.ts', tier: 'quick' }), 'first');
-  assert.equal(listOf({ path: 'test/services/a.test.ts', tier: 'service' }), 'release');
+test('listOf() keeps the tests that would catch lost data on the first list', () => {
+  for (const [path, tier, text, list] of [
+    ['src/a.test.ts', 'long', '', 'first'],
+    ['sim/cluster/proof/stories.test.ts', 'long', '', 'first'],
+    ['test/fault/a.test.ts', 'long', '', 'first'],
+    ['test/new/a.test.ts', 'quick', '', 'first'],
+    ['test/new/a.test.ts', 'long', '// Tier: long\n// Guards data: a node dies.\n', 'first'],
+    ['test/new/a.test.ts', 'long', '// Tier: long\n', 'second'],
+    ['sim/cluster/proof/bugs.test.ts', 'long', '', 'second'],
+    ['test/services/a.test.ts', 'service', '// Guards data: a node dies.\n', 'release'],
+  ] as const)
+    assert.equal(listOf({ path, tier }, text), list, path);
 });
 
 test('filesOfList() gives each file of CI to one list, and refuses other lists', () => {

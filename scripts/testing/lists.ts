@@ -1,44 +1,37 @@
 /**
- * The two lists of CI. `.ci/run` runs the first, and `.ci/run --all` both. A file's path decides,
- * so a new file is on a list at once. The tests of services belong to a release.
+ * The two lists of CI. `.ci/run` runs the first, and `.ci/run --all` both. The first has the tests
+ * that would catch lost data. The tests of services belong to a release.
  */
 
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { ROOT } from '../root.ts';
 import type { TestFile } from './tiers.ts';
 
 /** The list that a test file is on. */
 export type TestList = 'first' | 'second' | 'release';
 
-/**
- * The long tests under these paths are on the second list. They check the tests themselves, or how
- * today's build fits something else. The first list checks what that build does with data.
- */
-const SECOND: readonly string[] = [
-  // The deliberate bugs.
-  'sim/cluster/proof/bugs.test.ts',
-  // Earlier releases.
-  'test/releases/',
-  // Other systems, and the installed package.
-  'test/platforms/',
-  'test/package/',
-  // Other projects' clients, and the browser.
-  'test/compat/',
-  'test/console/',
-  // The manual's examples.
-  'test/docs/',
-  // Suites of the first list again, through a node without a copy.
-  'test/relay/',
-];
+/** The deliberate bugs check the tests, and not the product. */
+const BUGS = 'sim/cluster/proof/bugs.test.ts';
 
-/** Returns the list that a file is on. */
-export function listOf({ path, tier }: TestFile): TestList {
+/** Matches the tests of real nodes whose subject is a fault. */
+const FAULTS = /^test\/(?:fault|power|survivors)\//;
+
+/** Another test of real nodes says so in a line, with what could lose the data. */
+const GUARDS_DATA = /^\/\/ Guards data: \S/m;
+
+/** Returns the list that a file with this text is on. */
+export function listOf({ path, tier }: TestFile, text: string): TestList {
   if (tier === 'service') return 'release';
-  const isSecond = tier === 'long' && SECOND.some((start) => path.startsWith(start));
-  return isSecond ? 'second' : 'first';
+  if (path === BUGS) return 'second';
+  if (tier === 'quick' || !path.startsWith('test/')) return 'first';
+  return FAULTS.test(path) || GUARDS_DATA.test(text) ? 'first' : 'second';
 }
 
 /** Returns those of `files` that are on a list of CI. @throws {RangeError} for another name */
 export function filesOfList(list: string, files: readonly TestFile[]): TestFile[] {
   if (list !== 'first' && list !== 'second')
     throw new RangeError(`There is no list "${list}". Give --list=first or --list=second.`);
-  return files.filter((file) => listOf(file) === list);
+  return files.filter((file) => listOf(file, readFileSync(join(ROOT, file.path), 'utf8')) === list);
 }

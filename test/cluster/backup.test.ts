@@ -1,4 +1,5 @@
 // Tier: long
+// Guards data: a backup could lack acknowledged writes.
 
 import assert from 'node:assert/strict';
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';

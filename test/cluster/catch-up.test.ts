@@ -1,4 +1,5 @@
 // Tier: long
+// Guards data: a follower lacks writes or its file.
 
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';

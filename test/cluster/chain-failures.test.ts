@@ -1,4 +1,5 @@
 // Tier: long
+// Guards data: the head of a chain is replaced.
 
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';

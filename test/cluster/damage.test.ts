@@ -1,4 +1,5 @@
 // Tier: long
+// Guards data: a page is damaged.
 
 import assert from 'node:assert/strict';
 import { open } from 'node:fs/promises';

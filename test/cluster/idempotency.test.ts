@@ -1,4 +1,5 @@
 // Tier: long
+// Guards data: a write is sent twice.
 
 /** Tests that a request with an idempotency key runs once, however often it is sent. */
 import assert from 'node:assert/strict';

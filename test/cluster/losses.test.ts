@@ -1,4 +1,5 @@
 // Tier: long
+// Guards data: a loss must stay reported.
 
 import assert from 'node:assert/strict';
 import fs from 'node:fs';

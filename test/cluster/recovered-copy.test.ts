@@ -1,4 +1,5 @@
 // Tier: long
+// Guards data: a survivor lacks the copy of a load.
 
 /** Tests `recover` on a node whose catalog has a load, while the copy is on lost nodes. */
 

@@ -1,4 +1,5 @@
 // Tier: long
+// Guards data: a survivor has a damaged log.
 
 /** Tests `recover` on a node whose log needs a page that is damaged. */
 

@@ -1,4 +1,5 @@
 // Tier: long
+// Guards data: a survivor has an unfinished load.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

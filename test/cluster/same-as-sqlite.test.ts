@@ -1,4 +1,5 @@
 // Tier: long
+// Guards data: a write could differ from that of SQLite.
 
 /**
  * Sends random requests to a cluster and to `node:sqlite`, and compares every result and error. A

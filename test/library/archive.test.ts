@@ -1,4 +1,5 @@
 // Tier: long
+// Guards data: objects of the archive are lost or altered.
 
 import assert from 'node:assert/strict';
 import { cp, mkdir, mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';

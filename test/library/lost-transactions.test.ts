@@ -1,4 +1,5 @@
 // Tier: long
+// Guards data: a transaction loses its leader.
 
 // No failure ends a session, and no transaction commits in half.
 

@@ -1,4 +1,5 @@
 // Tier: long
+// Guards data: sidecars and their nodes are killed.
 
 // Set WRITE_SECONDS=60 to make the applications write for a minute instead of 3 seconds.
 

@@ -1,4 +1,5 @@
 // Tier: long
+// Guards data: a holder stops or is cut off with unsynced changes.
 
 import assert from 'node:assert/strict';
 import { statSync } from 'node:fs';

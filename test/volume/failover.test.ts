@@ -1,4 +1,5 @@
 // Tier: long
+// Guards data: a volume loses its machine.
 
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync } from 'node:fs';

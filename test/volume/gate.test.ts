@@ -1,4 +1,5 @@
 // Tier: long
+// Guards data: an answer leaves before its write is replicated.
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';

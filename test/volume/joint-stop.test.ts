@@ -1,4 +1,5 @@
 // Tier: long
+// Guards data: all nodes stop at once.
 
 import assert from 'node:assert/strict';
 

@@ -1,4 +1,5 @@
 // Tier: long
+// Guards data: a commit is staged in parts.
 
 import assert from 'node:assert/strict';
 

@@ -1,4 +1,5 @@
 // Tier: long
+// Guards data: a move into a volume is interrupted.
 
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';

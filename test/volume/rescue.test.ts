@@ -1,4 +1,5 @@
 // Tier: long
+// Guards data: a copy could push out the history.
 
 import assert from 'node:assert/strict';
 

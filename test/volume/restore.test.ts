@@ -1,4 +1,5 @@
 // Tier: long
+// Guards data: a restore replaces the files of a volume.
 
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';

@@ -1,4 +1,5 @@
 // Tier: long
+// Guards data: the disk of a volume is full.
 
 import assert from 'node:assert/strict';
 import { statfsSync } from 'node:fs';

@@ -1,4 +1,5 @@
 // Tier: long
+// Guards data: a node dies while SQLite writes.
 
 import assert from 'node:assert/strict';
 

@@ -1,4 +1,5 @@
 // Tier: long
+// Guards data: a recovery must choose one of two pasts.
 
 /** Tests `recover` on a volume that was set back, and was then written without its archive. */
 

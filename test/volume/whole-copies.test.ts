@@ -1,4 +1,5 @@
 // Tier: long
+// Guards data: a copy could leave out large files.
 
 import assert from 'node:assert/strict';
 import fs from 'node:fs';

@@ -1,4 +1,5 @@
 // Tier: long
+// Guards data: only the witness has the last writes.
 
 /**
  * Two machines and a witness lose their active machine while the standby is far behind.

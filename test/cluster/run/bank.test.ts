@@ -1,4 +1,5 @@
 // Tier: long
+// Guards data: an application meets kills, pauses and changes of leader.
 
 /**
  * A bank books each transfer in its main database and in an attached one, through both drivers,
