@@ -36,11 +36,13 @@ export async function runClusterStory(platform: Platform): Promise<void> {
 
 /** Runs one half of the story, for a platform on which all of it is too slow for one test. */
 export async function runCopiesStory(platform: Platform): Promise<void> {
-  await startCluster(platform);
+  const { processes } = await startCluster(platform);
   const at = await makeMistakes(platform);
   await readPast(platform, at);
   await platform.run(`quorlite database restore main ${at}`);
   await restoreCopies(platform);
+  // The runner counts the CPU time only of processes that the test has waited for.
+  for (const node of processes) await stop(node, 'SIGKILL');
 }
 
 /** Runs the other half. */
