@@ -79,7 +79,9 @@ await Promise.all(queues.values().map((jobs) => runJobs(jobs, runJob, capacity))
 
 const costs = inStoredSeconds(measured, times);
 if (process.argv.includes('--record')) recordCpuSeconds(costs);
-else if (process.argv.includes('--ci')) failures.push(...describeGrowth(costs, times));
+// The soak's repetitions are meant to cost more.
+else if (process.argv.includes('--ci') && process.env['SOAK'] !== '1')
+  failures.push(...describeGrowth(costs, times));
 if (process.argv.includes('--ci')) console.log(describeCosts(measured));
 for (const skip of skips) {
   if (process.argv.includes('--ci') && !isExcused(skip)) failures.push(describeSkip(skip));

@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import { listFiles } from '../files.ts';
 import { ROOT } from '../root.ts';
 import { filesOfList, listOf } from './lists.ts';
+import { NamedPaths } from './named-paths.ts';
 import { listTests } from './tiers.ts';
 
 test('listOf() keeps the tests that would catch lost data on the first list', () => {
@@ -31,7 +32,10 @@ test('filesOfList() gives each file of CI to one list, and refuses other lists',
 });
 
 test('no file has tests under a name that the lists would miss', () => {
+  const names = new NamedPaths(ROOT);
+  const imported = new Set(listTests('').flatMap(({ path }) => names.namedBy(path)));
   const missed = listFiles(ROOT)
+    .filter((path) => !imported.has(path))
     .filter((path) => /\.[cm]?[jt]sx?$/.test(path) && !/^build\/|\.test\.ts$/.test(path))
     .filter(
       (path) =>

@@ -13,7 +13,7 @@ import { ALL_BUGS } from './bug-sources.ts';
 import { isUnitTest } from './trial.ts';
 
 /** Returns the constants of the simulators whose declarations have a type that matches. */
-async function constantsOfType(type: RegExp): Promise<{ name: string; value: any }[]> {
+async function constantsOfType(type: RegExp) {
   const constants = [];
   for (const path of listFiles(ROOT, 'sim').filter((file) => file.endsWith('.ts'))) {
     const text = readFileSync(join(ROOT, path), 'utf8');

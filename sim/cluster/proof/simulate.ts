@@ -1,4 +1,4 @@
-import { execFile, type ForkOptions } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
 import { V8_FLAGS } from '../../../scripts/testing/v8-flags.ts';
@@ -29,10 +29,10 @@ export function simulate(
 }
 
 /** Returns Node's options and the environment for a process of the simulator. */
-export function simulatorOptions({
-  source = 'plain',
-  bug = null,
-}: Loading): Required<Pick<ForkOptions, 'env' | 'execArgv'>> {
+export function simulatorOptions({ source = 'plain', bug = null }: Loading): {
+  env: NodeJS.ProcessEnv;
+  execArgv: string[];
+} {
   // Node keeps one compiled version of each file, so the source with switches has its own cache.
   const cache = new URL(`../../../node_modules/.cache/quorlite-${source}`, import.meta.url);
   const edits = bug === null ? [] : [`--import=${import.meta.resolve('./with-bug.ts')}`];

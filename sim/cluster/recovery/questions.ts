@@ -8,7 +8,7 @@ import { must } from '../../../src/base/pure/assert.ts';
 import { decodeText } from '../../../src/base/pure/bytes.ts';
 import type { GroupId } from '../../../src/base/pure/ids.ts';
 import { groupsIn, type Keyed } from '../../../src/cluster/archive/holders.ts';
-import { groupOf, keyOf, lastSpanOf } from '../../../src/cluster/archive/manifest.ts';
+import { groupOf, keyOf } from '../../../src/cluster/archive/manifest.ts';
 import {
   type ArchiveChoice,
   type RecoveryPlan,
@@ -78,7 +78,10 @@ export class QuestionJudge {
 
   #hasPassed(archived: Keyed): boolean {
     const group = groupOf(archived.key);
-    const { end } = lastSpanOf(archived);
+    const { end } = must(
+      archived.spans.at(-1),
+      () => `The archive has no base of ${archived.name}`,
+    );
     const isReached = this.#reachedIn(group).some(({ digest }) => digest === end.digest);
     return isReached && !this.pruned.has(group);
   }

@@ -13,6 +13,7 @@ import { ROOT } from '../../../scripts/root.ts';
 import { NAMESPACE } from '../../../src/cli/init/kubernetes/daemon-set.ts';
 import { filesOf } from '../../../src/cli/init/kubernetes/manifest.suite.ts';
 import { setUp } from '../../../src/cli/init/kubernetes/pods.suite.ts';
+import '../../releases/0.8/values.suite.ts';
 import { installed } from '../volumes/application.ts';
 import { HELM } from './harness/guide-reader.ts';
 
