@@ -193,6 +193,31 @@ export const destroy: SurvivalStep = async (scene) => {
   scene.heal();
 };
 
+/** After the loss, reads a database of which the standby has no log, while others are in use. */
+export const readAmongBusy: SurvivalStep = async (scene, watch) => {
+  const { tables, cluster, world } = scene;
+  const busy = ['busy1', 'busy2', 'busy3', 'busy4'];
+  for (const name of busy) await tables.create(name);
+  await rest(scene, watch);
+  await stopStandbys(scene, watch);
+  await tables.load('loaded');
+  await rest(scene, watch);
+  await destroy(scene, watch);
+  const reading = { isOver: false };
+  const keepBusy = async (name: string): Promise<void> => {
+    for (; !reading.isOver; await world.sleep(200))
+      await cluster.ask(scene.active, {
+        client: name,
+        what: 'read',
+        run: ({ db }) => db.database(name).query('SELECT 1', [], { level: 'linearizable' }),
+      });
+  };
+  const readers = Promise.all(busy.map(keepBusy));
+  await scene.persist('read loaded', ({ db }) => db.database('loaded').query('SELECT 1'));
+  reading.isOver = true;
+  await readers;
+};
+
 /** The survivors crash while the standbys get what they lack. */
 export const interruptHandover: SurvivalStep = async (scene, watch) => {
   const { cluster, draw } = scene;

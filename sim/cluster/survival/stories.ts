@@ -21,6 +21,7 @@ import {
   lagWitness,
   makeDatabases,
   outrunStandbys,
+  readAmongBusy,
   rest,
   restartStandbys,
   restartWitness,
@@ -57,6 +58,8 @@ export const SURVIVAL_STORIES: readonly Story[] = [
   storyOf('survival/rows', [stopStandbys, writeRows, expectNoAlarm, destroy]),
   storyOf('survival/files', [stopStandbys, writeFiles, rest, expectNoAlarm, destroy]),
   storyOf('survival/databases', [stopStandbys, makeDatabases, expectNoAlarm, destroy]),
+  // With seed 1, the witness must wake more groups than it may keep in memory.
+  storyOf('survival/crowded', [readAmongBusy], { sleepAfterMs: 2000 }),
   storyOf('survival/slow', [
     slowStandbys,
     writeFiles,

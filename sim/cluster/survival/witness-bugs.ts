@@ -13,6 +13,10 @@ export const WITNESS_BUGS: Readonly<Record<string, Bug>> = {
     story: 'survival/rows',
     edits: [[HANDOFF, 'if (safe >= through) return true;', 'return true;']],
   },
+  'witness: it unloads a group before it has campaigned': {
+    story: 'survival/crowded',
+    edits: [['replication/host/groups/idle-groups.ts', 'this.#awaitsElection(hosted)', 'false']],
+  },
   'witness: one voter with data is enough': {
     story: 'survival/asleep',
     edits: [[RULES, '[minority] ?? 0', '[0] ?? 0']],

@@ -44,6 +44,7 @@ export interface GroupsPort
     AwakeLimits,
     Pick<WakeQueuePort, 'clock' | 'scope' | 'openMax' | 'isPresent'> {
   readonly calls: Calls;
+  readonly electionTimeoutMs: number;
   /** The unique id of this node's data directory. */
   readonly incarnation: Incarnation;
   /**
@@ -439,7 +440,7 @@ export class Groups {
     if (!isHeld || hosted.isWanted || wasQueued) this.#use(hosted);
     hosted.isWanted = false;
     this.#deliver(hosted);
-    this.#idle.watch(hosted, machine);
+    this.#idle.watch(hosted, group.replica, machine);
     this.onWoken(id);
   }
 

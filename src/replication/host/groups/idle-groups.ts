@@ -35,6 +35,9 @@ const KEPT_UP_PER_LOOK = 128;
 /** While too many groups are in memory, one may sleep after this long without a request. */
 const CROWDED_IDLE_MS = 1000;
 
+/** A witness begins an election within 8 timeouts. The rest is for the votes. */
+const ELECTION_TIMEOUTS = 12;
+
 /** For how many groups without a leader one periodic check calls the voters. */
 const CALLED_PER_LOOK = 64;
 
@@ -43,6 +46,7 @@ export interface IdleGroupsPort extends SleepTimes, AwakeLimits {
   readonly clock: Clock;
   readonly scope: Scope;
   readonly calls: Calls;
+  readonly electionTimeoutMs: number;
   /** A group that is always open, on which the nodes agree to unload other groups. */
   readonly channel: GroupId;
   /** Returns the nodes without which the group may sleep. */
@@ -66,6 +70,7 @@ export class IdleGroups {
   readonly #agreement: SleepAgreement;
   /** When a group may be offered again that another member has refused to unload. */
   readonly #offerAt = new WeakMap<Replica, number>();
+  readonly #wokenAt = new WeakMap<Replica, number>();
   readonly #nextLook: Alarm;
   /** As of the last periodic check. */
   #hasTooMuchBookkeeping = false;
@@ -81,7 +86,8 @@ export class IdleGroups {
   }
 
   /** Call it for each group that has woken. */
-  watch({ usage }: HostedGroup, machine: LateMachine): void {
+  watch({ usage }: HostedGroup, replica: Replica, machine: LateMachine): void {
+    this.#wokenAt.set(replica, this.#port.clock.now());
     machine.onCommit = (opened) => usage.onCommit(opened, this.#port);
     this.#lookSoon();
   }
@@ -155,10 +161,12 @@ export class IdleGroups {
   #mayOffer(hosted: HostedGroup): boolean {
     if (hosted.isOffered || !this.#isUnused(hosted)) return false;
     if (this.#excess === 0 && !this.#isIdle(hosted)) return false;
-    if (isLeaderless(hosted))
+    if (isLeaderless(hosted)) {
+      if (this.#awaitsElection(hosted)) return false;
       return (
         this.#excess > 0 && !this.#port.isInRepair(hosted) && this.#sleepPosition(hosted) !== null
       );
+    }
     const replica = hosted.open?.group.replica;
     if (replica?.isReady !== true) return false;
     if (this.#port.clock.now() < (this.#offerAt.get(replica) ?? -Infinity)) return false;
@@ -166,6 +174,19 @@ export class IdleGroups {
     const { progress, last } = replica.raft.status();
     const present = this.#presentOf(hosted, replica.raft.config);
     return progress.every(({ id, match }) => match >= last || !present.includes(id));
+  }
+
+  /**
+   * Whether a group without a leader stays in memory for this node's election. Each wake restarts
+   * the election timer, and this node may have the only log that can win. A witness campaigns
+   * seldom, so its group also stays during the campaign.
+   */
+  #awaitsElection({ open }: HostedGroup): boolean {
+    const { replica } = must(open, () => 'The Raft group is not loaded in memory').group;
+    if (replica.leadership.role !== 'follower' && !replica.isWitness) return false;
+    const { clock, electionTimeoutMs } = this.#port;
+    const wokenAt = must(this.#wokenAt.get(replica), () => `Group ${replica.group} is not watched`);
+    return clock.now() - wokenAt < ELECTION_TIMEOUTS * electionTimeoutMs;
   }
 
   /** Returns the members that must agree. Absent ones need not, if a majority keeps the data. */
