@@ -44,7 +44,16 @@ test('the plugin passes a volume between nodes, and neither creates nor deletes 
   const folder = await mount(first);
   await sh(folder, 'echo kept > file');
   assert.deepEqual(await first('Path'), { Mountpoint: folder });
-  const Status = { state: 'held', holder: 'm0' };
+  const Status = {
+    state: 'held',
+    holder: 'm0',
+    acceptLocal: [],
+    cache: [],
+    durability: 'strict',
+    exclude: [],
+    maxBytes: null,
+    owner: null,
+  };
   assert.deepEqual(await first('List'), {
     Volumes: [{ Name: 'shop', Mountpoint: folder, Status }],
   });
