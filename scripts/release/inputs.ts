@@ -18,6 +18,9 @@ const MANUAL = /^(?:docs|site)\/|\.md$/;
 /** These files only say where and when tests run. */
 const SCHEDULING = /^\.github\/|\/cpu-seconds\.json$/;
 
+/** Matches the helpers that a test names if it uses them. Paths in test/releases are computed. */
+const TEST_MODULE = /^(?:sim|test)\/(?!releases\/).*\.ts$/;
+
 /** Matches a string that names a page, or the manual's folder. */
 const NAMES_MANUAL = /['`/]docs['/]|\.md['`]/;
 
@@ -31,7 +34,10 @@ export function isCode(path: string): boolean {
   return !MANUAL.test(path) && !SCHEDULING.test(path) && !path.endsWith('.test.ts');
 }
 
-/** Returns the inputs of test files: themselves, all code, and the manual if they name a page. */
+/**
+ * Returns the inputs of test files: themselves, the helpers that they name, all code besides
+ * helpers, and the manual if they name a page.
+ */
 export function inputsOfTests(tests: readonly string[], names: NamedPaths): Inputs {
   const reached = new Set(tests);
   // The loop also visits the files that it adds. The product names pages only in its messages.
@@ -39,7 +45,8 @@ export function inputsOfTests(tests: readonly string[], names: NamedPaths): Inpu
     for (const named of names.namedBy(file)) if (!isProduct(named)) reached.add(named);
   const readsManual = reached.values().some(namesManual);
   return (path) => {
-    if (isCode(path) || reached.has(path)) return true;
+    if (reached.has(path)) return true;
+    if (isCode(path)) return !TEST_MODULE.test(path);
     // The changelog gets its date last, and only the parts with `ALL_FILES` check it.
     return readsManual && MANUAL.test(path) && path !== 'CHANGELOG.md';
   };

@@ -109,6 +109,8 @@ test('a change voids the results that depend on it, and no long part besides', (
   assert.doesNotMatch(byPage, /power|seeds\/|long-run|services\/nats/);
   const byTest = voidedBy('test/services/nats.test.ts').filter((name) => name.startsWith('serv'));
   assert.deepEqual(byTest, ['services/nats']);
+  const byHelper = voidedBy('test/services/containers/cluster.ts');
+  assert(byHelper.includes('services/containers/compose') && !byHelper.includes('services/nats'));
 });
 
 test('the soak begins with a seed of this version for each story, and then draws', () => {

@@ -3,8 +3,8 @@ import { join, posix } from 'node:path';
 
 import { listFiles } from '../files.ts';
 
-/** Matches a quoted text that can be a path with a folder or an extension. */
-const QUOTED_PATH = /['"`]([\w-]*[./][\w./-]+)(?=['"`$*])/g;
+/** Matches a path with a folder or an extension, in quotes or after a folder in a template. */
+const QUOTED_PATH = /(?:['"`]|\}\/)([\w-]*[./][\w./-]+)(?=['"`$*])/g;
 
 /** Finds the files that source code names, in imports and in other strings. */
 export class NamedPaths {
