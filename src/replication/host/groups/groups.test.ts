@@ -378,3 +378,38 @@ test('a group does not wait for commits while another member has too many groups
   Object.assign(cluster.node('b').machine(SECOND), { hasResidentWriter: true });
   assert.deepEqual(commitAfter(cluster, [0, 30]), [false, true]);
 });
+
+/** Restarts `c` with no room for a group, and wakes `SECOND` there while the others ignore it. */
+function wakeWithoutLeader(cluster: TestCluster): TestNode {
+  const before = cluster.node('c');
+  before.stop();
+  const after = cluster.start('c', { join: [], bootstrapExpect: 0, awakeMax: 0 }, before.disk);
+  after.machines.set(SECOND, before.machine(SECOND));
+  after.open(SECOND, [], false);
+  cluster.clock.advance(5000);
+  after.host.groups.wake(SECOND);
+  return after;
+}
+
+test('a crowded voter keeps a leaderless group for its election, but not for ever', ({ mock }) => {
+  const cluster = withSecond();
+  cluster.until(() => areAsleep(cluster));
+  for (const id of ['a', 'b']) mock.method(cluster.node(id).host.groups, 'onPacket', () => true);
+  const { replicas } = wakeWithoutLeader(cluster);
+  const replica = replicas.get(SECOND);
+  cluster.clock.advance(10_000);
+  assert.equal(replica?.leadership.leader, null);
+  assert.equal(replicas.get(SECOND), replica);
+  cluster.clock.advance(5000);
+  assert(!replicas.has(SECOND));
+});
+
+test('a crowded voter does not keep a leaderless group whose majority is away', () => {
+  const cluster = withSecond();
+  cluster.until(() => areAsleep(cluster));
+  for (const id of ['a', 'b']) cluster.node(id).stop();
+  const { replicas } = wakeWithoutLeader(cluster);
+  assert(replicas.has(SECOND));
+  cluster.clock.advance(3000);
+  assert(!replicas.has(SECOND));
+});

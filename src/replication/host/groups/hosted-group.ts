@@ -5,12 +5,20 @@ import { decodeConfig, EMPTY_CONFIG } from '../../raft/config-codec.ts';
 import type { Config, Member } from '../../raft/config.ts';
 import { isUpToDate } from '../../raft/election.ts';
 import type { Entry, Index, Position } from '../../raft/entry.ts';
+import { hasQuorum } from '../../raft/quorum.ts';
+import type { Replica } from '../../replica/replica.ts';
 import { isAtTeam, type TeamNodes } from '../membership/team-steps.ts';
 import type { RestoredGroup } from '../node-ports.ts';
 import type { Group } from './group.ts';
 import type { LateMachine } from './late-machine.ts';
 import { endOf, hasCommands } from './sleep.ts';
 import type { Usage } from './usage.ts';
+
+/** Tells which nodes this node can reach. */
+export interface Presence {
+  /** Whether `id` is this node, or is connected to it. */
+  isPresent(id: NodeId): boolean;
+}
 
 /** How much may stay in memory, before groups sleep sooner. */
 export interface AwakeLimits {
@@ -129,6 +137,11 @@ function isRecovering({ open, log }: HostedGroup): boolean {
 /** Whether the group is in memory, and this node knows no leader of it. */
 export function isLeaderless({ open }: HostedGroup): boolean {
   return open?.group.replica.leadership.leader === null;
+}
+
+/** Whether a majority of the group's voters is present, so that an election can succeed. */
+export function canElect({ core: { config } }: Replica, presence: Presence): boolean {
+  return config.voters.length > 0 && hasQuorum(config, (id) => presence.isPresent(id));
 }
 
 /** Whether this node leads a group that may sleep, but that clients keep in use. */

@@ -10,10 +10,12 @@ import type { Replica } from '../../replica/replica.ts';
 import { hasLargeBookkeeping, hasTooMuchBookkeeping } from './bookkeeping.ts';
 import {
   type AwakeLimits,
+  canElect,
   type HostedGroup,
   type HostedGroups,
   isBehind,
   isLeaderless,
+  type Presence,
 } from './hosted-group.ts';
 import type { LateMachine } from './late-machine.ts';
 import { endOf, SleepAgreement, type Sleeping, sleepPosition } from './sleep.ts';
@@ -35,14 +37,17 @@ const KEPT_UP_PER_LOOK = 128;
 /** While too many groups are in memory, one may sleep after this long without a request. */
 const CROWDED_IDLE_MS = 1000;
 
-/** A witness begins an election within 8 timeouts. The rest is for the votes. */
-const ELECTION_TIMEOUTS = 12;
+/**
+ * For how many election timeouts after its wake a group without a leader stays in memory. A witness
+ * begins an election within 8 timeouts. The rest is for the votes.
+ */
+const LEADERLESS_HOLD_TIMEOUTS = 12;
 
 /** For how many groups without a leader one periodic check calls the voters. */
 const CALLED_PER_LOOK = 64;
 
 /** What `IdleGroups` needs from the owner of the groups. */
-export interface IdleGroupsPort extends SleepTimes, AwakeLimits {
+export interface IdleGroupsPort extends SleepTimes, AwakeLimits, Presence {
   readonly clock: Clock;
   readonly scope: Scope;
   readonly calls: Calls;
@@ -177,16 +182,15 @@ export class IdleGroups {
   }
 
   /**
-   * Whether a group without a leader stays in memory for this node's election. Each wake restarts
-   * the election timer, and this node may have the only log that can win. A witness campaigns
-   * seldom, so its group also stays during the campaign.
+   * Whether a group without a leader has woken so recently that it stays in memory for an election.
+   * Each wake restarts the election timer, and this node may have the only log that can win.
    */
   #awaitsElection({ open }: HostedGroup): boolean {
     const { replica } = must(open, () => 'The Raft group is not loaded in memory').group;
-    if (replica.leadership.role !== 'follower' && !replica.isWitness) return false;
+    if (!canElect(replica, this.#port)) return false;
     const { clock, electionTimeoutMs } = this.#port;
     const wokenAt = must(this.#wokenAt.get(replica), () => `Group ${replica.group} is not watched`);
-    return clock.now() - wokenAt < ELECTION_TIMEOUTS * electionTimeoutMs;
+    return clock.now() - wokenAt < LEADERLESS_HOLD_TIMEOUTS * electionTimeoutMs;
   }
 
   /** Returns the members that must agree. Absent ones need not, if a majority keeps the data. */

@@ -1,10 +1,9 @@
 import type { Clock } from '../../../base/pure/clock.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
-import type { GroupId, NodeId } from '../../../base/pure/ids.ts';
+import type { GroupId } from '../../../base/pure/ids.ts';
 import type { Alarm, Scope } from '../../../base/system/scope.ts';
-import { hasQuorum } from '../../raft/quorum.ts';
 import type { Replica } from '../../replica/replica.ts';
-import type { HostedGroup, HostedGroups } from './hosted-group.ts';
+import { canElect, type HostedGroup, type HostedGroups, type Presence } from './hosted-group.ts';
 
 /** How many groups wake at a time at first. Their elections share the syncs of the journal. */
 export const FIRST_PLACES = 4;
@@ -27,13 +26,11 @@ const CHECK_MS = 5;
 const NO_ROOM_MS = 15_000;
 
 /** What `WakeQueue` needs from the owner of the groups. */
-export interface WakeQueuePort {
+export interface WakeQueuePort extends Presence {
   readonly clock: Clock;
   readonly scope: Scope;
   /** While this many groups are in memory, no request wakes another. */
   readonly openMax: number;
-  /** Whether `id` is this node, or is connected to it. */
-  isPresent(id: NodeId): boolean;
   /** Makes the group available to clients. */
   wake(hosted: HostedGroup): void;
 }
@@ -73,7 +70,7 @@ export class WakeQueue {
   onOpened(replica: Replica): void {
     const { clock } = this.#port;
     const until = clock.now() + PATIENCE_MS;
-    replica.isWaking = (): boolean => clock.now() < until && this.#hasMajority(replica);
+    replica.isWaking = (): boolean => clock.now() < until && canElect(replica, this.#port);
   }
 
   /** Takes a group out of the queue. Returns whether it was waiting. */
@@ -116,11 +113,7 @@ export class WakeQueue {
     if (!isReady) return 'waking';
     const { replica } = open.group;
     if (replica.isLeader ? replica.isReady : replica.leadership.leader !== null) return 'led';
-    return this.#hasMajority(replica) ? 'waking' : 'hopeless';
-  }
-
-  #hasMajority({ core: { config } }: Replica): boolean {
-    return config.voters.length > 0 && hasQuorum(config, (id) => this.#port.isPresent(id));
+    return canElect(replica, this.#port) ? 'waking' : 'hopeless';
   }
 
   #refuseAll(): void {
