@@ -13,6 +13,7 @@ import { NODE } from './parts.suite.ts';
 import { ReadService } from './read.ts';
 import { NO_BOUNDS, type ReadRequest } from './request.ts';
 import { WAITING_MAX } from './waiting.ts';
+import { barred, WriteBarrier } from './write-barrier.ts';
 
 /** The simulated node state that a read depends on. */
 interface NodeState {
@@ -23,6 +24,8 @@ interface NodeState {
   /** If the database is closed, the id of the database that replaces it. */
   isSealed?: boolean;
   wakes?: boolean;
+  /** Whether the node refuses all writes. */
+  isBarred?: boolean;
 }
 
 /**
@@ -66,8 +69,11 @@ function read(
       );
     },
   });
+  const barrier = new WriteBarrier();
+  if (state.isBarred === true) barrier.refusal = () => barred('the test says so');
   const reading = new ReadService({
     ...NODE,
+    barrier,
     replica: replica as unknown as Replica,
     engine: {
       accepts: (_epoch, mayBeStale) => mayBeStale || state.isSealed !== true,
@@ -189,6 +195,15 @@ test('read() on a witness waits for another node to become leader, at every read
     clock.advance(600);
     assert.deepEqual(ended, ['no-leader']);
   }
+});
+
+test('read() on a witness that leads and refuses writes does not serve a strong read', () => {
+  const state = { isReady: false, damaged: false, isWitness: true, isBarred: true };
+  const { clock, ended } = read('strong', state);
+  clock.advance(500);
+  assert.deepEqual(ended, []);
+  clock.advance(600);
+  assert.deepEqual(ended, ['no-leader']);
 });
 
 test('read() fails if the replica closes before minIndex is applied', () => {

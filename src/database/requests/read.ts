@@ -308,7 +308,9 @@ export class ReadService {
       return;
     }
     if (replica.isLeader) {
-      if (replica.isLeftBehind && replica.isChain) open.reject(sickDisk());
+      // A witness has no data, and leads only until another node has caught up.
+      if (replica.isWitness) this.#wait(request, deadline, leaderDeadline, open);
+      else if (replica.isLeftBehind && replica.isChain) open.reject(sickDisk());
       else if (request.level === 'strong') this.#strong(request, deadline, leaderDeadline, open);
       else if (request.level === 'linearizable' && replica.isReady)
         this.#linearizable(request, deadline, open);
