@@ -1,13 +1,15 @@
 /**
- * The promise of docs/reference/file-system.md for a blob that all nodes have lost: a read may fail
- * while the archive is silent, never gives wrong bytes, and succeeds once the archive answers.
+ * The manual's promise for a blob or a page that only the archive still has: a read may fail while
+ * the archive is silent, never gives a wrong result, and succeeds once the archive answers.
  */
 
 import { must } from '../../../src/base/pure/assert.ts';
 import { equalBytes } from '../../../src/base/pure/bytes.ts';
 import type { BlobRef } from '../../../src/database/blobs/format.ts';
+import { PAGE_BYTES } from '../../../src/sqlite/pages/base-file.ts';
 import { upload } from '../blobs/programs.ts';
-import type { Machine } from '../machine.ts';
+import { DATA, type Machine, type Running } from '../machine.ts';
+import { append, idsIn } from '../rows.ts';
 import { VOLUME } from '../volume/folders.ts';
 import { HARMS, type ScrubScene } from './scene.ts';
 
@@ -16,6 +18,9 @@ const ROUNDS = 12;
 
 /** A request that the bucket has never answered is given up within this time. */
 const HUNG_MS = 35_000;
+
+/** A repair that has failed is tried again after this time. */
+const RETRY_MS = 60_000;
 
 /** Without passes, a read gets from the archive what all nodes have lost. */
 export async function readFromArchive(scene: ScrubScene): Promise<void> {
@@ -51,6 +56,41 @@ export async function readFromArchive(scene: ScrubScene): Promise<void> {
   await world.sleep(HUNG_MS);
   reader.harmAll('delete');
   await blobs.reread();
+}
+
+/** The last node with data meets damaged pages, in a read or in an entry that the witness has. */
+export async function resumeAfterRepair(scene: ScrubScene): Promise<void> {
+  const { blobs } = scene;
+  const { cluster, world, draw } = blobs;
+  // The pages must reach the archive before the bucket fails at random.
+  world.isWorking = false;
+  await scene.fill();
+  await blobs.pause(HUNG_MS + 10_000);
+  const last = await blobs.passive();
+  const lost = await blobs.active();
+  await last.stop();
+  world.isWorking = true;
+  const missed = [100, 101, 102].slice(draw.below(4));
+  for (const id of missed) await blobs.insist(lost, 'write', ({ db }) => append(db, id, false));
+  await lost.stop();
+  const path = `${DATA}/databases/1/main.db`;
+  const bytes = must(last.disk.find(path), () => `No ${path}`).contents().length;
+  for (let at = PAGE_BYTES; at < bytes; at += PAGE_BYTES) last.disk.flip(path, at);
+  last.start();
+
+  const read = async ({ db }: Running): Promise<void> => {
+    const ids = await idsIn(db);
+    if (!missed.every((id) => ids.includes(id))) world.violate('scrub', `it has ${ids.join()}`);
+  };
+  await world.sleep(1000);
+  const { kind } = await cluster.ask(last, { client: 'script', what: 'read', run: read });
+  world.isWorking = false;
+  if (kind !== 'done') await world.sleep(HUNG_MS + RETRY_MS);
+  await blobs.insist(last, 'read', read);
+  await blobs.insist(last, 'write', ({ db }) => append(db, 103, false));
+  lost.start();
+  await scene.write();
+  await scene.expectEverything(last);
 }
 
 /** Reads one blob on one node, with the call that a mount uses. */

@@ -11,7 +11,7 @@ import { FOLDER } from '../blobs/scene.ts';
 import type { Cluster } from '../cluster.ts';
 import { DATA, type Machine, type Running } from '../machine.ts';
 import { remove } from '../renewal/story.ts';
-import { append, idsIn } from '../rows.ts';
+import { idsIn } from '../rows.ts';
 import { FILE_KINDS, type ScrubScene } from './scene.ts';
 
 /** A node cannot start while one of these is damaged. */
@@ -78,32 +78,6 @@ export async function decayAlone(scene: ScrubScene): Promise<void> {
   first.isOffline = true;
   await blobs.inject('power', first, 500);
   await scene.expectEverything(first);
-}
-
-/** The last node with data meets damaged pages, in a read or in an entry that the witness has. */
-export async function resumeAfterRepair(scene: ScrubScene): Promise<void> {
-  const { blobs } = scene;
-  const { world, draw } = blobs;
-  await scene.fill();
-  await blobs.pause(10_000);
-  const last = await blobs.passive();
-  const lost = await blobs.active();
-  await last.stop();
-  const missed = [100, 101, 102].slice(draw.below(4));
-  for (const id of missed) await blobs.insist(lost, 'write', ({ db }) => append(db, id, false));
-  await lost.stop();
-  const path = `${DATA}/databases/1/main.db`;
-  const bytes = must(last.disk.find(path), () => `No ${path}`).contents().length;
-  for (let at = PAGE_BYTES; at < bytes; at += PAGE_BYTES) last.disk.flip(path, at);
-  last.start();
-  await blobs.insist(last, 'read', async ({ db }) => {
-    const ids = await idsIn(db);
-    if (!missed.every((id) => ids.includes(id))) world.violate('scrub', `it has ${ids.join()}`);
-  });
-  await blobs.insist(last, 'write', ({ db }) => append(db, 103, false));
-  lost.start();
-  await scene.write();
-  await scene.expectEverything(last);
 }
 
 /** No pass has found the damage yet when the node with the only intact copies is removed. */

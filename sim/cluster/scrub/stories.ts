@@ -7,7 +7,7 @@ import type { Plan } from '../plan.ts';
 import { CLIENT_STORIES } from '../stories/clients.ts';
 import { TEAM_STORIES } from '../stories/teams.ts';
 import { type PlanChanges, type Story, variant } from '../story.ts';
-import { readFromArchive } from './archive-reads.ts';
+import { readFromArchive, resumeAfterRepair } from './archive-reads.ts';
 import { ScrubScene } from './scene.ts';
 import {
   decay,
@@ -18,7 +18,6 @@ import {
   loseForGood,
   removeIntact,
   removeStopped,
-  resumeAfterRepair,
 } from './scripts.ts';
 
 const FAST: Partial<Plan> = { scrub: { scrubBytesPerSecond: 2 ** 26, scrubPauseMs: 2000 } };
@@ -31,7 +30,7 @@ export const SCRUB_STORIES: readonly Story[] = [
   scripted('scrub/everywhere', decayEverywhere, WITNESSED),
   scripted('scrub/alone', decayAlone, ARCHIVED, { roles: voters(1), isScripted: true }),
   scripted('scrub/read', readFromArchive, ARCHIVED, WITNESSED, NO_PASSES),
-  scripted('scrub/resume', resumeAfterRepair, ARCHIVED, WITNESSED, NO_PASSES, { isScripted: true }),
+  scripted('scrub/resume', resumeAfterRepair, ARCHIVED, WITNESSED, NO_PASSES),
   scripted('scrub/removal', removeIntact, WITNESSED, NO_PASSES),
   scripted('scrub/stopped', removeStopped, WITNESSED, NO_PASSES),
   scripted('scrub/leave', leaveDuringPass, { roles: voters(3) }, NO_PASSES),
