@@ -11,16 +11,10 @@ import { upload } from '../blobs/programs.ts';
 import { DATA, type Machine, type Running } from '../machine.ts';
 import { append, idsIn } from '../rows.ts';
 import { VOLUME } from '../volume/folders.ts';
-import { HARMS, type ScrubScene } from './scene.ts';
+import { HARMS, HUNG_MS, type ScrubScene } from './scene.ts';
 
 /** How often the blob is damaged and read while the bucket fails at random. */
 const ROUNDS = 12;
-
-/** A request that the bucket has never answered is given up within this time. */
-const HUNG_MS = 35_000;
-
-/** A repair that has failed is tried again after this time. */
-const RETRY_MS = 60_000;
 
 /** Without passes, a read gets from the archive what all nodes have lost. */
 export async function readFromArchive(scene: ScrubScene): Promise<void> {
@@ -62,14 +56,10 @@ export async function readFromArchive(scene: ScrubScene): Promise<void> {
 export async function resumeAfterRepair(scene: ScrubScene): Promise<void> {
   const { blobs } = scene;
   const { cluster, world, draw } = blobs;
-  // The pages must reach the archive before the bucket fails at random.
-  world.isWorking = false;
-  await scene.fill();
-  await blobs.pause(HUNG_MS + 10_000);
+  await scene.fillArchive();
   const last = await blobs.passive();
   const lost = await blobs.active();
   await last.stop();
-  world.isWorking = true;
   const missed = [100, 101, 102].slice(draw.below(4));
   for (const id of missed) await blobs.insist(lost, 'write', ({ db }) => append(db, id, false));
   await lost.stop();
@@ -82,10 +72,10 @@ export async function resumeAfterRepair(scene: ScrubScene): Promise<void> {
     const ids = await idsIn(db);
     if (!missed.every((id) => ids.includes(id))) world.violate('scrub', `it has ${ids.join()}`);
   };
+  const failing = scene.failArchive(last);
   await world.sleep(1000);
-  const { kind } = await cluster.ask(last, { client: 'script', what: 'read', run: read });
-  world.isWorking = false;
-  if (kind !== 'done') await world.sleep(HUNG_MS + RETRY_MS);
+  await cluster.ask(last, { client: 'script', what: 'read', run: read });
+  await failing;
   await blobs.insist(last, 'read', read);
   await blobs.insist(last, 'write', ({ db }) => append(db, 103, false));
   lost.start();

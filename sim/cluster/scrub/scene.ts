@@ -32,6 +32,15 @@ const DROPPED = 'dropped';
 /** A page may have to wait for the next checkpoint of each node. */
 const REPAIR_MS = 200_000;
 
+/** A request that the bucket has never answered is given up within this time. */
+export const HUNG_MS = 35_000;
+
+/** For how long the bucket fails during a repair. That is enough for five attempts. */
+const FAILING_MS = 20_000;
+
+/** The rest after a long attempt doubles with each failure. This follows a fifth that has hung. */
+const REST_MS = 2 ** 4 * HUNG_MS;
+
 interface Written {
   readonly name: string;
   readonly index: number;
@@ -62,6 +71,23 @@ export class ScrubScene {
     await this.write([...LIVING, DROPPED]);
     await blobs.insist(blobs.first, 'drop', ({ db }) => db.databases.drop(DROPPED));
     await blobs.pause(5000);
+  }
+
+  /** Like `fill`, but all reaches the archive. The bucket works until `failArchive`. */
+  async fillArchive(): Promise<void> {
+    // The bucket fails at random only while the world works.
+    this.blobs.world.isWorking = false;
+    await this.fill();
+    await this.blobs.pause(HUNG_MS + 10_000);
+  }
+
+  /** Lets the bucket fail at random for a while. Then `machine` must end its repairs. */
+  async failArchive(machine: Machine): Promise<void> {
+    const { world } = this.blobs;
+    world.isWorking = true;
+    await world.sleep(FAILING_MS);
+    world.isWorking = false;
+    await this.expectReport(machine, ({ suspected }) => suspected === 0, HUNG_MS + REST_MS);
   }
 
   /** Adds a row to each database, and a checkpoint on each node. */
@@ -110,9 +136,13 @@ export class ScrubScene {
   }
 
   /** Waits until a machine's report `holds`. */
-  async expectReport(machine: Machine, holds: (report: ScrubReport) => boolean): Promise<void> {
+  async expectReport(
+    machine: Machine,
+    holds: (report: ScrubReport) => boolean,
+    withinMs: number = REPAIR_MS,
+  ): Promise<void> {
     const { world } = this.blobs;
-    const complaint = await world.eventually(REPAIR_MS, () => {
+    const complaint = await world.eventually(withinMs, () => {
       const report = this.reportOf(machine);
       return report !== null && holds(report) ? null : `${machine.id}: ${JSON.stringify(report)}`;
     });

@@ -62,11 +62,11 @@ export async function decayEverywhere(scene: ScrubScene): Promise<void> {
 export async function decayAlone(scene: ScrubScene): Promise<void> {
   const { blobs } = scene;
   const { first } = blobs;
-  await scene.fill();
-  await blobs.pause(10_000);
+  await scene.fillArchive();
   const files = [...NEEDED_TO_START, 'pages', 'blobs'].flatMap((one) => scene.filesOf(first, one));
   // The archive does not have the pages of the catalog.
   for (const path of files) if (!path.includes('/databases/0/')) scene.harm(first, path);
+  await scene.failArchive(first);
   await scene.expectRepaired(first);
   await first.stop();
   scene.harm(first, `${DATA}/databases/1/main.db`, 'cut');

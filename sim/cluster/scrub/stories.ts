@@ -28,7 +28,7 @@ const ARCHIVED: Partial<Plan> = { hasArchive: true, retentionMs: 3_600_000 };
 export const SCRUB_STORIES: readonly Story[] = [
   { ...scripted('scrub', decay, (draw) => draw.pick([{}, WITNESSED])), weight: 15 },
   scripted('scrub/everywhere', decayEverywhere, WITNESSED),
-  scripted('scrub/alone', decayAlone, ARCHIVED, { roles: voters(1), isScripted: true }),
+  scripted('scrub/alone', decayAlone, ARCHIVED, { roles: voters(1) }),
   scripted('scrub/read', readFromArchive, ARCHIVED, WITNESSED, NO_PASSES),
   scripted('scrub/resume', resumeAfterRepair, ARCHIVED, WITNESSED, NO_PASSES),
   scripted('scrub/removal', removeIntact, WITNESSED, NO_PASSES),
