@@ -4,5 +4,5 @@
 import { checkout } from '../../scripts/release/checkout.ts';
 import { PREVIOUS, releaseOf } from './releases.ts';
 
-const releases = [releaseOf('0.6'), releaseOf('0.7'), PREVIOUS];
+const releases = [releaseOf('0.5'), releaseOf('0.6'), releaseOf('0.7'), PREVIOUS];
 await Promise.all(releases.map(({ commit }) => checkout(commit)));
