@@ -103,6 +103,10 @@ export const ERA_BUGS: Readonly<Record<string, Bug>> = {
     story: 'script/restarted-writer',
     edits: [['cluster/archive/archiver.ts', 'this.#writer?.behindSince ?? Infinity', 'Infinity']],
   },
+  'eras: a displaced writer comes back at once': {
+    story: 'script/rival-writer',
+    edits: [['cluster/archive/archiver.ts', 'Math.max(leastMs, pauses.next())', 'pauses.next()']],
+  },
   'eras: the lag begins when the writer gets to a database': {
     story: 'script/slow-log',
     edits: [

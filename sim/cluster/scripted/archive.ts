@@ -2,7 +2,7 @@
 
 import { must } from '../../../src/base/pure/assert.ts';
 import { chooseAll } from '../../../src/cluster/archive/choose.ts';
-import { Outdated } from '../../../src/cluster/archive/log-writer.ts';
+import { LogWriter, Outdated } from '../../../src/cluster/archive/log-writer.ts';
 import { ArchiveWriter } from '../../../src/cluster/archive/writer.ts';
 import { LATEST } from '../../../src/database/history/moment.ts';
 import { intercept } from '../intercept.ts';
@@ -71,6 +71,35 @@ export async function restartLateWriter(steps: ScriptSteps): Promise<void> {
   });
   await watchLag(steps);
   steps.cluster.bucket.delayOf = () => 0;
+}
+
+/**
+ * A copy of the cluster displaces each new writer after one upload, until the node leaves it some
+ * seconds of its own. The node must report that, and must give way.
+ */
+export async function meetRival(steps: ScriptSteps): Promise<void> {
+  const { bucket, world } = steps.cluster;
+  await steps.pause(4000);
+  const rival = { displacedAt: Infinity, hasWritten: false, wasReported: false };
+  const writers = new WeakSet<LogWriter>();
+  using _displaced = intercept(LogWriter.prototype, 'append', (add) => {
+    return function (this: LogWriter, object): Promise<void> {
+      rival.hasWritten ||= world.now - rival.displacedAt > 5000;
+      const isNew = !writers.has(this);
+      writers.add(this);
+      if (isNew || rival.hasWritten) return add.call(this, object);
+      rival.displacedAt = world.now;
+      return Promise.reject(Outdated.by('its keys'));
+    };
+  });
+  let rows = 0;
+  const complaint = await world.eventually(40_000, async () => {
+    await steps.demand(steps.first, 'write', ({ db }) => append(db, ++rows, false));
+    rival.wasReported ||= bucket.writers.some(({ error }) => error?.includes('another writer'));
+    if (!rival.hasWritten) return 'two writers keep displacing each other';
+    return rival.wasReported ? null : 'the node has not reported the other writer';
+  });
+  world.violate('archive', complaint);
 }
 
 /** Compares the reported lag with what the archive lacks, for 15 seconds. */

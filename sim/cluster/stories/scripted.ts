@@ -21,6 +21,7 @@ import {
   forkDuringUpload,
   hangUploads,
   loseObject,
+  meetRival,
   recoverBehindArchive,
   renewSlowly,
   restartLateWriter,
@@ -190,6 +191,7 @@ export const SCRIPTED_STORIES: readonly Story[] = [
   scripted('script/lost-log', withBucket(ARCHIVE, 'obeys'), breakLog),
   scripted('script/slow-log', { ...ARCHIVE, clients: [] }, writeDuringUpload),
   scripted('script/restarted-writer', { ...ARCHIVE, clients: [] }, restartLateWriter),
+  scripted('script/rival-writer', { ...ARCHIVE, clients: [] }, meetRival),
   scripted('script/archived-names', {
     ...ARCHIVE,
     clients: ['names', 'users'],

@@ -18,6 +18,7 @@ import { type Parts, STEP_MS } from '../control/parts.ts';
 import type { Shared } from './backlogs.ts';
 import { NeedsBlobFormat } from './blobs/upkeep.ts';
 import type { CheckRate } from './checks.ts';
+import { Displacements } from './displacements.ts';
 import { type Access, EncryptedStore } from './encrypted-store.ts';
 import { ARCHIVE_FORMAT } from './keys.ts';
 import { Outdated } from './log-writer.ts';
@@ -116,6 +117,7 @@ export class Archiver {
   /** Since when this node has waited for a turn to succeed, or its dropped writer was behind. */
   #stuckSince = Infinity;
   #error: string | null = null;
+  readonly #displacements = new Displacements();
   /** The notes of the catalog when this node last became the writer. */
   #notes: Notes = {};
   readonly #logLimit = new LogLimit({ now: () => this.#nowMs }, LOG_MS);
@@ -172,11 +174,14 @@ export class Archiver {
       } catch (error) {
         if ((await this.setBack?.onFailure(error)) === true) this.#dropWriter();
         if (hasCode(error, 'wrong-cluster')) await this.checkTakeover();
+        const isOutdated = error instanceof Outdated;
+        if (isOutdated) this.#dropWriter();
+        const leastMs = isOutdated ? this.#displacements.next(clock.now()) : 0;
         // An earlier attempt, or the previous leader, may have written the object after all.
-        if (error instanceof Outdated) this.#dropWriter();
-        if (!(error instanceof Outdated) || pauses.failures > 0) this.#fail(error);
+        const isUsual = isOutdated && pauses.failures === 0 && !this.#displacements.isRepeated;
+        if (!isUsual) this.#fail(error);
         isRefused = pauses.failures > 0 && needsOperator(error);
-        pauseMs = isRefused ? REFUSED_MS : pauses.next();
+        pauseMs = isRefused ? REFUSED_MS : Math.max(leastMs, pauses.next());
       }
       await pause(parts, pauseMs, signal);
     }
@@ -218,6 +223,7 @@ export class Archiver {
       this.#error = null;
       this.#loss = null;
       this.#teams = null;
+      this.#displacements.reset();
       this.#sharing?.forget();
       // A witness without an archive does not know that it is in the way.
       if (isWitnessIn(node.host.config, catalog.leader()?.id))
