@@ -10,6 +10,7 @@ import { type TestContext, after, test } from 'node:test';
 
 import { type Page, chromium } from 'playwright-core';
 
+import { FORWARDS } from '../../scripts/moved-pages.ts';
 import { ROOT } from '../../scripts/root.ts';
 import { collectSources } from '../../scripts/site/pages.ts';
 import { serveSite } from '../../scripts/site/serve.ts';
@@ -29,7 +30,7 @@ const QUESTIONS = [
 
 assert(CHROMIUM !== undefined, 'This test needs Chromium: apt-get install chromium');
 execFileSync(process.execPath, [join(ROOT, 'scripts/build-site.ts'), '--base', BASE]);
-const { pages, forwards } = collectSources(ROOT);
+const { pages } = collectSources(ROOT);
 const server = await serveSite(OUTPUT, BASE, 0);
 const home = server.resolvedUrls?.local[0] ?? assert.fail('The server has no address');
 const browser = await chromium.launch({ executablePath: CHROMIUM });
@@ -66,7 +67,7 @@ test('the menu has each page of docs/, and works on a phone', async (t) => {
 test('a page that has moved forwards, and the search leaves it out', async (t) => {
   const page = await visit(t, '', DESKTOP_PX);
   const results = await search(page, 'This page has moved');
-  for (const path of forwards.keys())
+  for (const path of FORWARDS.keys())
     assert(!results.some((link) => link.startsWith(BASE + htmlPathOf(path))), path);
   for (const [from, to] of [
     ['#gone', '#renew-the-certificates'],
@@ -90,7 +91,7 @@ test('each released anchor of GitHub exists on the site', () => {
   const released = readFileSync(join(ROOT, 'test/docs/released-links.txt'), 'utf8');
   for (const line of released.trim().split('\n')) {
     const [path = '', ...anchors] = line.split(' ');
-    if (forwards.has(path)) continue;
+    if (FORWARDS.has(path)) continue;
     const html = readFileSync(join(OUTPUT, htmlPathOf(path)), 'utf8');
     for (const anchor of anchors) assert(html.includes(` id="${anchor}"`), `${path}#${anchor}`);
   }
