@@ -105,7 +105,11 @@ export const ERA_BUGS: Readonly<Record<string, Bug>> = {
   },
   'eras: a displaced writer comes back at once': {
     story: 'script/rival-writer',
-    edits: [['cluster/archive/archiver.ts', 'Math.max(leastMs, pauses.next())', 'pauses.next()']],
+    edits: [['cluster/archive/archiver.ts', 'this.#displacements.next()', '0']],
+  },
+  'eras: the pauses of a writer grow although it uploads in between': {
+    story: 'script/unanswered-uploads',
+    edits: [['cluster/archive/archiver.ts', 'writer.isEstablished', 'false']],
   },
   'eras: the lag begins when the writer gets to a database': {
     story: 'script/slow-log',

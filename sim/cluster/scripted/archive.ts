@@ -102,6 +102,25 @@ export async function meetRival(steps: ScriptSteps): Promise<void> {
   world.violate('archive', complaint);
 }
 
+/** Each fifth upload arrives, but the writer must read the archive to see that. It must keep up. */
+export async function loseUploadAnswers(steps: ScriptSteps): Promise<void> {
+  const { bucket, world } = steps.cluster;
+  await steps.pause(4000);
+  let uploads = 0;
+  using _outdated = intercept(LogWriter.prototype, 'append', (add) => {
+    return async function (this: LogWriter, object): Promise<void> {
+      await add.call(this, object);
+      if (++uploads % 5 === 0) throw Outdated.by('its own object');
+    };
+  });
+  for (let row = 1; row <= 60; row++) {
+    await steps.demand(steps.first, 'write', ({ db }) => append(db, row, false));
+    await world.sleep(1000);
+    const { lagMs } = must(bucket.writers[0], () => 'No writer');
+    if (lagMs > 5000) world.violate('archive', `the only writer is ${lagMs} ms behind`);
+  }
+}
+
 /** Compares the reported lag with what the archive lacks, for 15 seconds. */
 async function watchLag(steps: ScriptSteps): Promise<void> {
   const { bucket, world } = steps.cluster;

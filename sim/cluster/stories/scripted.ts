@@ -21,6 +21,7 @@ import {
   forkDuringUpload,
   hangUploads,
   loseObject,
+  loseUploadAnswers,
   meetRival,
   recoverBehindArchive,
   renewSlowly,
@@ -192,6 +193,7 @@ export const SCRIPTED_STORIES: readonly Story[] = [
   scripted('script/slow-log', { ...ARCHIVE, clients: [] }, writeDuringUpload),
   scripted('script/restarted-writer', { ...ARCHIVE, clients: [] }, restartLateWriter),
   scripted('script/rival-writer', { ...ARCHIVE, clients: [] }, meetRival),
+  scripted('script/unanswered-uploads', { ...ARCHIVE, clients: [] }, loseUploadAnswers),
   scripted('script/archived-names', {
     ...ARCHIVE,
     clients: ['names', 'users'],

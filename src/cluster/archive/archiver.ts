@@ -18,7 +18,6 @@ import { type Parts, STEP_MS } from '../control/parts.ts';
 import type { Shared } from './backlogs.ts';
 import { NeedsBlobFormat } from './blobs/upkeep.ts';
 import type { CheckRate } from './checks.ts';
-import { Displacements } from './displacements.ts';
 import { type Access, EncryptedStore } from './encrypted-store.ts';
 import { ARCHIVE_FORMAT } from './keys.ts';
 import { Outdated } from './log-writer.ts';
@@ -55,6 +54,12 @@ const PAUSES = { pauseMs: 200, pauseMsMax: 5000 };
 
 /** The pause after an error that needs an operator, since each attempt lists the archive. */
 const REFUSED_MS = 60_000;
+
+/**
+ * The pauses after new writers in a row that were outdated before they could upload an entry. Two
+ * copies of a cluster would otherwise displace each other in turns.
+ */
+const DISPLACED_PAUSES = { ...PAUSES, pauseMsMax: REFUSED_MS };
 
 /** A new database needs two log objects. A lag below this is not the fault of an old failure. */
 const USUAL_LAG_MS = 3 * WRITE_MS;
@@ -117,7 +122,7 @@ export class Archiver {
   /** Since when this node has waited for a turn to succeed, or its dropped writer was behind. */
   #stuckSince = Infinity;
   #error: string | null = null;
-  readonly #displacements = new Displacements();
+  readonly #displacements = new RetryPauses(DISPLACED_PAUSES);
   /** The notes of the catalog when this node last became the writer. */
   #notes: Notes = {};
   readonly #logLimit = new LogLimit({ now: () => this.#nowMs }, LOG_MS);
@@ -176,12 +181,12 @@ export class Archiver {
         if (hasCode(error, 'wrong-cluster')) await this.checkTakeover();
         const isOutdated = error instanceof Outdated;
         if (isOutdated) this.#dropWriter();
-        const leastMs = isOutdated ? this.#displacements.next(clock.now()) : 0;
         // An earlier attempt, or the previous leader, may have written the object after all.
-        const isUsual = isOutdated && pauses.failures === 0 && !this.#displacements.isRepeated;
+        const isUsual = isOutdated && pauses.failures === 0 && this.#displacements.failures === 0;
         if (!isUsual) this.#fail(error);
         isRefused = pauses.failures > 0 && needsOperator(error);
-        pauseMs = isRefused ? REFUSED_MS : Math.max(leastMs, pauses.next());
+        pauseMs = isRefused ? REFUSED_MS : pauses.next();
+        if (isOutdated) pauseMs = Math.max(pauseMs, this.#displacements.next());
       }
       await pause(parts, pauseMs, signal);
     }
@@ -265,6 +270,7 @@ export class Archiver {
       return 'full';
     });
     if (this.#writer === writer) this.#stuckSince = Infinity;
+    if (writer.isEstablished) this.#displacements.reset();
     if (writer.isWhole) this.#loss = null;
     if (writer.isWhole) this.setBack?.onArchiveWhole();
     return outcome;

@@ -77,6 +77,8 @@ export class ArchiveWriter {
   #matchedAt: number;
   /** The log object that is being uploaded, or must be again, and what follows its arrival. */
   #pending: { readonly object: LogObject; readonly confirm: () => void } | null = null;
+  /** The number of the log object after which this writer began. */
+  readonly #startNumber: number;
   #isNoted = false;
   #expireAt = 0;
 
@@ -93,6 +95,7 @@ export class ArchiveWriter {
     this.#retentionMs = retentionMs;
     this.#start = start;
     this.#matchedAt = dueSince;
+    this.#startNumber = log.manifest.number;
   }
 
   get output(): Output {
@@ -107,6 +110,11 @@ export class ArchiveWriter {
   /** The number of the newest log object. */
   get number(): number {
     return this.#log.manifest.number;
+  }
+
+  /** Whether the writer has uploaded more than its first log object, which has no entries. */
+  get isEstablished(): boolean {
+    return this.number > this.#startNumber + 1;
   }
 
   states(): Iterable<WorkState> {
