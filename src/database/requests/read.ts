@@ -14,7 +14,6 @@ import type { Usage } from '../../replication/host/groups/usage.ts';
 import type { Respond, Rpc } from '../../replication/peer/rpc.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
-import type { Work } from '../../sqlite/request/command.ts';
 import { OPEN_MARK } from '../../sqlite/request/session-state.ts';
 import type { TableRights } from '../../sqlite/request/table-rights.ts';
 import type { KeptState } from '../machine/queries.ts';
@@ -44,6 +43,7 @@ import {
   unconfirmed,
   unknownLevel,
 } from './outcome-errors.ts';
+import type { ReadEngine } from './read-engine.ts';
 import { NO_BOUNDS, type ReadRequest } from './request.ts';
 import { forwardedReadError, otherReader } from './sick-disk.ts';
 import { rejectIfOverloaded, tryAgain } from './waiting.ts';
@@ -55,20 +55,6 @@ import type { WrittenReply } from './write.ts';
  * disconnected or the index is invalid.
  */
 const MIN_INDEX_WAIT_MS = 30_000;
-
-/** The engine that answers reads from this node's data. */
-export interface ReadEngine {
-  /** Whether the database still has the name for which a request with `epoch` was meant. */
-  accepts(epoch: number, mayBeStale: boolean): boolean;
-  /** Starts a read. Returns a function that cancels it. */
-  query(request: EngineRead, settle: Settle<Uint8Array>): () => void;
-  /**
-   * Keeps a snapshot of the currently committed data for a read transaction. The number of such
-   * snapshots is limited. `share` is the fraction of that limit that the caller may use.
-   * @throws {QuorliteError} `overloaded`
-   */
-  keep(share?: number): KeptState;
-}
 
 /** A read transaction's snapshot, and the permissions its client had when the transaction began. */
 interface ReadTransaction {
@@ -88,17 +74,6 @@ interface Deadlines {
  * out other clients.
  */
 const SHARE_WITH_RIGHTS = 0.5;
-
-/** A read request as it is passed to the local SQL engine. */
-export interface EngineRead {
-  readonly work: Work;
-  /** Timeout per statement; 0 for none. */
-  readonly statementTimeoutMs: number;
-  readonly timeoutMs: number;
-  /** The pinned snapshot to read from, or null to read the latest committed data. */
-  readonly at: KeptState | null;
-  readonly channel?: SharedArrayBuffer | undefined;
-}
 
 /** The settings and dependencies of `ReadService`. */
 export interface ReadsOptions {
