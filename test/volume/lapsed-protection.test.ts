@@ -70,11 +70,13 @@ test('four lapses of protection are seen from another node, and outlast a restar
 
   for (const kind of ['sink-loss', 'queued-write-failed', 'queued-write-discarded'])
     assert.match(await quorlite(`dismiss ${kind}`, url), /^0 Dismissed/);
-  await poll('the end of the losses', async () =>
-    /^0(?!.*(lost changes|queue|neither a journal))/.exec(
-      await quorlite('status', machines.url(2)),
-    ),
-  );
+  let latest = '';
+  await poll('the end of the losses', async () => {
+    latest = await quorlite('status', machines.url(2));
+    return /^0(?!.*(lost changes|queue|neither a journal))/.exec(latest);
+  }).catch((cause: unknown) => {
+    throw new Error(`The status is: ${latest}`, { cause });
+  });
 });
 
 test('an ordinary file that takes the room is named, until the window fits', async () => {
