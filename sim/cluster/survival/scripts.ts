@@ -21,6 +21,9 @@ const BYTES_PER_MS = [30, 60, 125];
 /** The room of a witness with a small disk. The clients write several times as much. */
 const ROOM_BYTES = 1_000_000;
 
+/** A witness looks at its room twice a second. The clients can write so much in between. */
+const UNREVIEWED_BYTES = 700_000;
+
 /** What is left of the reserve for slowed writers, and a link that is faster than those. */
 const RESERVE_BYTES = 2_000_000;
 const OUTRUN_BYTES_PER_MS = 200;
@@ -134,6 +137,17 @@ export const catchUp: SurvivalStep = async (scene, watch) => {
   await needed(watch).expectShrunk();
 };
 
+/** The standbys catch up and stop again while the witness is away. It returns with a large disk. */
+export const catchUpUnseen: SurvivalStep = async (scene, watch) => {
+  const { machine } = needed(watch);
+  scene.stop([machine]);
+  for (const standby of scene.standbys) standby.start();
+  await rest(scene, watch);
+  await stopStandbys(scene, watch);
+  machine.disk.capacity = null;
+  machine.start();
+};
+
 /** Gives the witness a small disk, and time to measure it. */
 export const shrinkDisk: SurvivalStep = async (scene, watch) => {
   needed(watch).leaveRoom(ROOM_BYTES);
@@ -142,7 +156,7 @@ export const shrinkDisk: SurvivalStep = async (scene, watch) => {
 
 /** The witness has stayed within its room. */
 export const expectWithinRoom: SurvivalStep = (_scene, watch) =>
-  needed(watch).expectPeakBelow(ROOM_BYTES);
+  needed(watch).expectPeakBelow(ROOM_BYTES + UNREVIEWED_BYTES);
 
 /** The writer is far faster than the link. Only by slowing it can the witness keep everything. */
 export const outrunStandbys: SurvivalStep = async (scene, watch) => {

@@ -52,6 +52,10 @@ export const WITNESS_BUGS: Readonly<Record<string, Bug>> = {
     story: 'survival/small-stopped',
     edits: [[HANDOFF, 'isFileMissing || this.#store.gapOf(group) !== null', 'false']],
   },
+  'witness: it assumes that no voter passes a gap unseen': {
+    story: 'survival/past-gap',
+    edits: [[HANDOFF, 'this.#voters.mayPassGap(group)', 'this.#voters.isCatchingUp']],
+  },
   'witness: the background check leaves out its blobs': {
     story: 'survival/decayed-blobs',
     edits: [['cluster/scrub/named-blobs.ts', 'if (handoff === undefined) return;', 'return;']],

@@ -42,7 +42,7 @@ export class WitnessWatch {
   /** It has never kept more than `bytes` for others. */
   expectPeakBelow(bytes: number): void {
     if (this.#peakBytes <= bytes + DISK_SLACK_BYTES) return;
-    const text = `its disk has grown by ${this.#peakBytes} bytes, with room for ${bytes}`;
+    const text = `its disk has grown by ${this.#peakBytes} bytes, but may keep only ${bytes}`;
     this.#steps.world.violate('witness', text);
   }
 

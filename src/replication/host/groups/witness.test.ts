@@ -2,11 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { FREE_BYTES } from '../../../base/disk/free-space.ts';
-import type { NodeId } from '../../../base/pure/ids.ts';
+import type { GroupId, NodeId } from '../../../base/pure/ids.ts';
 import { SECOND, SLEEP_AFTER_MS, TestCluster, type TestNode } from '../cluster.suite.ts';
 import { handoffNameOf } from '../handoff/file.ts';
 import { CLUSTER_GROUP } from '../node-ports.ts';
 import type { StoredCopy } from './stored-copy.ts';
+
+const THIRD: GroupId = SECOND + 1;
 
 /**
  * Starts a cluster in which nodes `a` and `b` store data, and `c` is a witness, which votes but has
@@ -168,6 +170,66 @@ test('a witness without room gives up, and says so until the voter has caught up
   assert.equal(leads(cluster, 'a').count(SECOND, 'x'), '3');
   assert.deepEqual(cluster.settled(SECOND), { x: 3 });
   cluster.until(() => !copyOnWitness(cluster).hasGivenUp);
+});
+
+/** Lets the witness give up the second count. Then its disk has room again. */
+function withGap(): TestCluster {
+  const cluster = withHandoff();
+  const { disk } = cluster.node('c');
+  disk.capacityBytes = FREE_BYTES.handoff;
+  cluster.until(() => copyOnWitness(cluster).hasGivenUp);
+  disk.capacityBytes = 2 * FREE_BYTES.handoff;
+  return cluster;
+}
+
+/** `b` catches up while the witness is cut off. Then `b` is cut off again. */
+function catchUpUnseen(cluster: TestCluster): void {
+  connectOnly(cluster, 'a', 'b');
+  cluster.until(() => cluster.node('b').machines.get(SECOND)?.counts['x'] === 2);
+  cluster.clock.advance(1000);
+  connectOnly(cluster, 'a', 'c');
+  cluster.clock.advance(1000);
+}
+
+/** Writes to a group through `a`, and makes that entry leave the witness's log. */
+function countAndCompact(cluster: TestCluster, group: GroupId, name: string): void {
+  const leader = cluster.node('a');
+  cluster.until(() => leader.replicas.get(group)?.isReady === true);
+  leader.count(group, name);
+  cluster.clock.advance(100);
+  const replica = cluster.node('c').replica(group);
+  replica.compact(0, () => {});
+  cluster.until(() => replica.logBytes === 0);
+}
+
+test('a witness keeps no entries after a gap while the voter stays away', () => {
+  const cluster = withGap();
+  countAndCompact(cluster, SECOND, 'x');
+  assert.equal(copyOnWitness(cluster).keptBytes, 0);
+});
+
+test('a witness keeps the entries after a gap, which the voter may have passed unseen', () => {
+  const cluster = withGap();
+  catchUpUnseen(cluster);
+  countAndCompact(cluster, SECOND, 'x');
+  connectOnly(cluster, 'b', 'c');
+  assert.equal(leads(cluster, 'b').count(SECOND, 'x'), '4');
+});
+
+test('a witness without room first gives up a group that already has a gap', () => {
+  const cluster = withGap();
+  catchUpUnseen(cluster);
+  const { handoff = assert.fail('no witness'), disk, storage } = cluster.node('c');
+  const { members } = cluster.node('a').replica(CLUSTER_GROUP).raft.config;
+  for (const node of cluster.all()) node.open(THIRD, members);
+  countAndCompact(cluster, SECOND, 'x'.repeat(100_000));
+  countAndCompact(cluster, THIRD, 'x'.repeat(200_000));
+  assert.ok(copyOnWitness(cluster).keptBytes > 0);
+  const roomBytes = disk.freeBytes(storage.directory.path) - FREE_BYTES.handoff;
+  disk.capacityBytes -= roomBytes + 50_000;
+  cluster.until(() => copyOnWitness(cluster).keptBytes === 0);
+  cluster.clock.advance(2000);
+  assert.equal(handoff.filesOf(THIRD).length, 1);
 });
 
 test('a witness without room keeps what may be the last copy', () => {

@@ -228,8 +228,8 @@ export class Handoff {
     const { core, group } = replica;
     const after = Math.max(safe, core.first - 1, this.#lastKeptOf(group) ?? 0);
     if (after >= through || replica.isClosed) return true;
-    // Entries behind a gap help only a voter that is getting a snapshot from another node.
-    if (this.#store.gapOf(group) === after && !this.#voters.isCatchingUp) return false;
+    // Entries after a gap help only a voter that gets past the gap through another node.
+    if (this.#store.gapOf(group) === after && !this.#voters.mayPassGap(group)) return false;
     if (this.#space().freeBytes - core.logBytes(after) < FREE_BYTES.writes) return false;
     const previous = { index: after, term: must(core.term(after), () => `No term at ${after}`) };
     const end = Math.min(through, core.throughWithin(after, READ_BYTES_MAX));
@@ -255,7 +255,7 @@ export class Handoff {
   /** Deletes what the voters have received, and then makes room if need be. */
   *#review(): Task<void> {
     if (this.#unreviewed.length === 0 || this.#mustGiveUp())
-      this.#unreviewed = this.#largestFirst();
+      this.#unreviewed = this.#orderOfGivingUp();
     const groups = this.#unreviewed.splice(0, ASKED_GROUPS_MAX);
     if (groups.length === 0) return this.#voters.onAllCaughtUp();
     const standings = yield* this.#voters.ask(groups, REVIEW_ANSWER_MS);
@@ -277,10 +277,13 @@ export class Handoff {
     if (isChanged) yield* this.#store.sync();
   }
 
-  /** Groups are given up in this order, so that the fewest lose a copy. */
-  #largestFirst(): GroupId[] {
+  /** Returns first the groups with files after a gap, then the largest: the fewest lose a copy. */
+  #orderOfGivingUp(): GroupId[] {
     const sized = this.groups.map((group) => ({ group, bytes: this.#bytesOf(group) }));
-    return sized.sort((a, b) => b.bytes - a.bytes).map(({ group }) => group);
+    const groups = sized.sort((a, b) => b.bytes - a.bytes).map(({ group }) => group);
+    const isBroken = (group: GroupId): boolean =>
+      this.#store.gapOf(group) !== null && this.filesOf(group).length > 0;
+    return [...groups.filter(isBroken), ...groups.filter((group) => !isBroken(group))];
   }
 
   *#makeRoom(standings: readonly GroupStanding[]): Task<void> {
@@ -303,6 +306,7 @@ export class Handoff {
     if (this.#store.gapOf(group) === null)
       logger.error?.(`${GAP_TEXTS[cause]}. ${remedy}`, { group });
     const before = this.#space();
+    this.#voters.noteGap(group);
     yield* this.#store.noteGap(group, through);
     // After damage, the intact parts before it can still bring a voter that far.
     const isDropped = (end: Index): boolean =>
