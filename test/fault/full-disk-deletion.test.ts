@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { FREE_BYTES } from '../../src/base/disk/free-space.ts';
 import { runAndListen } from '../../src/cli/run.suite.ts';
-import { poll } from '../cluster/poll.ts';
+import { poll, pollAnswer } from '../cluster/poll.ts';
 import { FaultCluster, loopbackSpecs, STABLE_LEADER } from './cluster.ts';
 import { isolatedTest } from './isolated.ts';
 import { SmallDisk } from './small-disk.ts';
@@ -16,6 +16,12 @@ const MIB = 1_048_576;
 const INSERT = `INSERT INTO t VALUES (randomblob(${MIB}))`;
 const TOUCH = 'UPDATE t SET bytes = 0 WHERE 0';
 const PASSING = ['no-leader', 'unknown-outcome', 'superseded'];
+
+/**
+ * The erased database must free enough for writes (36 MiB), and for a spare file of the journal
+ * (16 MiB). The first refusal can come earlier, while the journal waits for a checkpoint.
+ */
+const ROWS_MIN = 60;
 
 /** Longer than a journal lends a spare file to a checkpoint. */
 const RECLAIM_MS = 8000;
@@ -33,7 +39,7 @@ isolatedTest({
   scenario: async () => {
     await using cluster = await FaultCluster.prepare((root) => loopbackSpecs(root, STABLE_LEADER));
     using stack = new DisposableStack();
-    const disks = cluster.nodes.map(({ spec }) => stack.use(new SmallDisk(spec.directory, 150)));
+    const disks = cluster.nodes.map(({ spec }) => stack.use(new SmallDisk(spec.directory, 180)));
     await cluster.restart(0, 1, 2);
 
     const url = cluster.url(0);
@@ -48,7 +54,7 @@ isolatedTest({
       assert.ok(isAcknowledged(answer), `${sql}: ${answer.text}`);
     };
     const awaitTaken = (sql: string, name?: string) =>
-      poll(sql, async () => isAcknowledged(await attempt(sql, name)) || null);
+      pollAnswer(sql, { ask: () => attempt(sql, name), fits: isAcknowledged });
     const leaveFree = async (bytes: number): Promise<void> => {
       for (const disk of disks) disk.fill(bytes);
       for (const [at, { spec }] of cluster.nodes.entries())
@@ -65,6 +71,7 @@ isolatedTest({
     await execute('CREATE TABLE IF NOT EXISTS other AS SELECT 1');
     await execute(`CREATE TABLE IF NOT EXISTS wide AS WITH RECURSIVE n(x) AS
       (SELECT 1 UNION ALL SELECT x + 1 FROM n WHERE x < 1600) SELECT zeroblob(900) FROM n`);
+    for (let row = 0; row < ROWS_MIN; row++) await awaitTaken(INSERT);
     while (isAcknowledged(await attempt(INSERT)));
     await awaitTaken('DELETE FROM t WHERE rowid = 1');
     await awaitTaken('DELETE FROM t WHERE rowid <= 20');
