@@ -6,7 +6,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import type { Problem } from '../../src/base/pure/problems/problem.ts';
 import { until } from '../cluster/nodes.ts';
-import { poll } from '../cluster/poll.ts';
+import { pollAnswer } from '../cluster/poll.ts';
 import { Machines } from '../cluster/run/machines.ts';
 import { runHere } from './commands.ts';
 import { IDLE, logs, nextStart, processTests, sh, VOLUME } from './volume-test.ts';
@@ -49,6 +49,9 @@ test('four lapses of protection are seen from another node, and outlast a restar
     if (command !== 'status') assert.match(output, /^1/);
   }
 
+  // Remove the sink. After a restart, it could repeat its batch, and so cause the loss anew.
+  await post(machines.url(active), '/databases/main/settings', { sinks: { out: null } });
+
   // The last node stops without a majority, and with a write in its queue.
   for (const at of [1, 2]) await machines.kill(at);
   await post(machines.url(0), '/db/execute?queue&noleader', ['INSERT INTO t VALUES (2)']);
@@ -70,12 +73,9 @@ test('four lapses of protection are seen from another node, and outlast a restar
 
   for (const kind of ['sink-loss', 'queued-write-failed', 'queued-write-discarded'])
     assert.match(await quorlite(`dismiss ${kind}`, url), /^0 Dismissed/);
-  let latest = '';
-  await poll('the end of the losses', async () => {
-    latest = await quorlite('status', machines.url(2));
-    return /^0(?!.*(lost changes|queue|neither a journal))/.exec(latest);
-  }).catch((cause: unknown) => {
-    throw new Error(`The status is: ${latest}`, { cause });
+  await pollAnswer('the end of the losses', {
+    ask: () => quorlite('status', machines.url(2)),
+    fits: (output) => /^0(?!.*(lost changes|queue|neither a journal))/.test(output),
   });
 });
 
