@@ -54,7 +54,7 @@ export const WITNESS_BUGS: Readonly<Record<string, Bug>> = {
   },
   'witness: it assumes that no voter passes a gap unseen': {
     story: 'survival/past-gap',
-    edits: [[HANDOFF, 'this.#voters.mayPassGap(group)', 'this.#voters.isCatchingUp']],
+    edits: [[HANDOFF, '!this.#givenUp.has(group)', 'false']],
   },
   'witness: the background check leaves out its blobs': {
     story: 'survival/decayed-blobs',

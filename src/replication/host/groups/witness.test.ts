@@ -216,6 +216,17 @@ test('a witness keeps the entries after a gap, which the voter may have passed u
   assert.equal(leads(cluster, 'b').count(SECOND, 'x'), '4');
 });
 
+test('a witness keeps the entries after a gap if the voter stops just as it has caught up', () => {
+  const cluster = withGap();
+  cluster.network.heal();
+  cluster.until(() => cluster.node('b').machines.get(SECOND)?.counts['x'] === 2);
+  connectOnly(cluster, 'a', 'c');
+  assert.equal(copyOnWitness(cluster).hasGivenUp, true);
+  cluster.clock.advance(1000);
+  countAndCompact(cluster, SECOND, 'x');
+  assert.ok(copyOnWitness(cluster).keptBytes > 0);
+});
+
 test('a witness without room first gives up a group that already has a gap', () => {
   const cluster = withGap();
   catchUpUnseen(cluster);

@@ -86,6 +86,8 @@ export class Handoff {
   readonly #changing: TaskMutex;
   /** The groups whose compaction waits for the voters' answers, or for its files. */
   readonly #compacting = new Set<Replica>();
+  /** The groups that the witness has given up since it started, or last lost a connection. */
+  readonly #givenUp = new Set<GroupId>();
   /** The groups that the next reviews ask about. */
   #unreviewed: GroupId[] = [];
   /** What was dropped for lack of room, and may still be on the disk. */
@@ -201,6 +203,14 @@ export class Handoff {
     return this.#release([{ group, through: Infinity }]);
   }
 
+  /**
+   * Makes the witness keep entries after its gaps again. A voter may have passed a gap just before
+   * it stopped, or may do so while the witness is cut off.
+   */
+  onDisconnected(): void {
+    this.#givenUp.clear();
+  }
+
   close(): void {
     this.#closing.cancelled = true;
     this.#scope.stop();
@@ -229,7 +239,8 @@ export class Handoff {
     const after = Math.max(safe, core.first - 1, this.#lastKeptOf(group) ?? 0);
     if (after >= through || replica.isClosed) return true;
     // Entries after a gap help only a voter that gets past the gap through another node.
-    if (this.#store.gapOf(group) === after && !this.#voters.mayPassGap(group)) return false;
+    const mayPassGap = this.#voters.isCatchingUp || !this.#givenUp.has(group);
+    if (this.#store.gapOf(group) === after && !mayPassGap) return false;
     if (this.#space().freeBytes - core.logBytes(after) < FREE_BYTES.writes) return false;
     const previous = { index: after, term: must(core.term(after), () => `No term at ${after}`) };
     const end = Math.min(through, core.throughWithin(after, READ_BYTES_MAX));
@@ -277,7 +288,7 @@ export class Handoff {
     if (isChanged) yield* this.#store.sync();
   }
 
-  /** Returns first the groups with files after a gap, then the largest: the fewest lose a copy. */
+  /** Groups with a gap and files come first, then the largest, so that the fewest lose a copy. */
   #orderOfGivingUp(): GroupId[] {
     const sized = this.groups.map((group) => ({ group, bytes: this.#bytesOf(group) }));
     const groups = sized.sort((a, b) => b.bytes - a.bytes).map(({ group }) => group);
@@ -306,7 +317,7 @@ export class Handoff {
     if (this.#store.gapOf(group) === null)
       logger.error?.(`${GAP_TEXTS[cause]}. ${remedy}`, { group });
     const before = this.#space();
-    this.#voters.noteGap(group);
+    this.#givenUp.add(group);
     yield* this.#store.noteGap(group, through);
     // After damage, the intact parts before it can still bring a voter that far.
     const isDropped = (end: Index): boolean =>

@@ -36,10 +36,6 @@ export class VoterWatch {
   readonly #progress = new Map<NodeId, Map<GroupId, number>>();
   /** When each voter began to lag, or was last seen to advance. */
   readonly #advancedAt = new Map<NodeId, number>();
-  /** The connected nodes at the last look. */
-  #peers = '';
-  /** The groups whose gap has grown since a node last connected or disconnected. */
-  readonly #freshGaps = new Set<GroupId>();
 
   constructor(parts: VoterWatchParts) {
     this.#parts = parts;
@@ -52,25 +48,11 @@ export class VoterWatch {
     return transport.connected().some(({ id }) => (this.#advancedAt.get(id) ?? -Infinity) > since);
   }
 
-  /**
-   * Whether a voter is getting past the gap of a group, or may have done so unseen. That can happen
-   * while the witness is stopped or cut off, and just before the voter stops.
-   */
-  mayPassGap(group: GroupId): boolean {
-    this.#lookAtPeers();
-    return this.isCatchingUp || !this.#freshGaps.has(group);
-  }
-
-  /** Call it when the gap of a group begins or grows. */
-  noteGap(group: GroupId): void {
-    this.#lookAtPeers();
-    this.#freshGaps.add(group);
-  }
-
   /** Returns a standing for each group. A silent node counts as having nothing. */
   *ask(groups: readonly GroupId[], timeoutMs: number): Task<GroupStanding[]> {
-    const { configOf } = this.#parts;
-    const nodes = this.#lookAtPeers();
+    const { transport, configOf } = this.#parts;
+    const peers = transport.connected().filter(({ role }) => role !== 'replica');
+    const nodes = peers.map(({ id }) => id);
     const answers = yield* askPositions(this.#parts, { nodes, groups, timeoutMs });
     return [...answers].map(([group, positions]) => {
       const config = configOf(group);
@@ -97,15 +79,5 @@ export class VoterWatch {
   /** Call it when the witness keeps nothing. */
   onAllCaughtUp(): void {
     this.#progress.clear();
-  }
-
-  /** Returns the connected nodes, without replicas. If they have changed, no gap is fresh. */
-  #lookAtPeers(): NodeId[] {
-    const hellos = this.#parts.transport.connected().filter(({ role }) => role !== 'replica');
-    const nodes = hellos.map(({ id }) => id);
-    const peers = JSON.stringify(nodes.toSorted());
-    if (peers !== this.#peers) this.#freshGaps.clear();
-    this.#peers = peers;
-    return nodes;
   }
 }
