@@ -112,7 +112,14 @@ export const SURVIVAL_STORIES: readonly Story[] = [
   storyOf('survival/small-slow', [outrunStandbys, destroy], { thinkMs: 30 }),
   storyOf('survival/small-stopped', [...SHORT_OF_ROOM, ...OVERFILL, expectAlarm, ...RECOVER]),
   storyOf('survival/small-fork', [writeRows, ...SHORT_OF_ROOM, forkRows, expectAlarm, ...RECOVER]),
-  storyOf('survival/past-gap', [...SHORT_OF_ROOM, ...OVERFILL, expectAlarm, catchUpUnseen, writeRows, destroy]),
+  storyOf('survival/past-gap', [
+    ...SHORT_OF_ROOM,
+    ...OVERFILL,
+    expectAlarm,
+    catchUpUnseen,
+    writeRows,
+    destroy,
+  ]),
   storyOf('survival/warned-rows', [...SHORT_OF_ROOM, ...OVERFILL, catchUp], BRANCHED),
   storyOf(
     'survival/warned-files',
