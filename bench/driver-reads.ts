@@ -8,9 +8,7 @@ import type { DatabaseSync } from 'node:sqlite';
 import { Machines } from '../test/cluster/run/machines.ts';
 import { createShop } from './real-data/shop.ts';
 import { type Usage, usageOf } from './real-data/usage.ts';
-import { median } from './statistics.ts';
-
-const ROUNDS = 3;
+import { median, RATIO_ROUNDS, ratioText } from './statistics.ts';
 
 /** A statement that runs `count` times, with random parameters from 1 to `max`. */
 interface Reads {
@@ -40,16 +38,16 @@ const rows: Readonly<Record<string, Reads>> = {
 for (const [name, reads] of Object.entries(rows)) {
   const rounds = [];
   // Round 0 is the warm-up.
-  for (let round = 0; round <= ROUNDS; round++) {
+  for (let round = 0; round <= RATIO_ROUNDS; round++) {
     const own = await measure({ ...reads, file: 'app.db', round });
     const native = await measure({ ...reads, file: 'native.db', round });
     assert.deepEqual(own.last, native.last, 'WRONG rows');
     if (round > 0) rounds.push({ own, native });
   }
   const us = median(rounds.map(({ own }) => (1e6 * own.seconds) / reads.count))?.toFixed(1);
-  const speed = median(rounds.map(({ own, native }) => native.seconds / own.seconds))?.toFixed(2);
-  const cpu = median(rounds.map(({ own, native }) => native.cpuSeconds / own.cpuSeconds));
-  console.log(`${name}: ${us} us, ${speed} times the native speed, ${cpu?.toFixed(2)} by CPU time`);
+  const speed = ratioText(rounds.map(({ own, native }) => native.seconds / own.seconds));
+  const cpu = ratioText(rounds.map(({ own, native }) => native.cpuSeconds / own.cpuSeconds));
+  console.log(`${name}: ${us} us, ${speed} times the native speed, ${cpu} by CPU time`);
 }
 
 async function measure(job: Parameters<typeof read>[1]): Promise<Usage & { last: unknown }> {

@@ -19,11 +19,10 @@ import { openArchive } from '../src/cluster/archive/restore.ts';
 import { LATEST } from '../src/database/history/moment.ts';
 import { open, type Quorlite } from '../src/index.ts';
 import { CREDENTIALS, Seaweed } from '../test/services/seaweed.ts';
-import { median } from './statistics.ts';
+import { RATIO_ROUNDS, ratioText } from './statistics.ts';
 
 const SCHEMA = 'CREATE TABLE t (id INTEGER PRIMARY KEY, k INTEGER, v); CREATE INDEX t_k ON t (k)';
 const INSERT = 'INSERT INTO t (k, v) VALUES (random(), hex(randomblob(32)))';
-const ROUNDS = 3;
 const INSERTS = 45_000;
 const PHASE_MS = 60_000;
 
@@ -54,11 +53,11 @@ async function inserts(): Promise<void> {
       (await promisify(execFile)(process.execPath, [import.meta.filename, 'one', name])).stdout,
     );
   const rounds: number[][] = [];
-  while (rounds.length < ROUNDS) rounds.push(await Promise.all(names.map(run)));
+  while (rounds.length < RATIO_ROUNDS) rounds.push(await Promise.all(names.map(run)));
   for (const [at, name] of names.entries()) {
-    const share = median(rounds.map((costs) => (costs[0] ?? NaN) / (costs[at] ?? NaN)));
+    const share = ratioText(rounds.map((costs) => (costs[0] ?? NaN) / (costs[at] ?? NaN)));
     const each = rounds.map((costs) => costs[at]?.toFixed(1)).join(', ');
-    console.log(`${name}: ${each} us of CPU per insert; ${share?.toFixed(2)} of the rate`);
+    console.log(`${name}: ${each} us of CPU per insert; ${share} of the rate`);
   }
 }
 

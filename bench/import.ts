@@ -1,7 +1,7 @@
 // Measures the CPU time of `quorlite import` and of its node, beside `.import` of `sqlite3`. It
 // runs the built package, so `npm run build` comes first. Linux only.
 //
-//   node bench/import.ts [--records 300000] [--rounds 3] [--rows csv,quoted,tsv,json]
+//   node bench/import.ts [--records 300000] [--rounds 6] [--rows csv,quoted,tsv,json]
 //     [--against COMMIT] [--profile DIR]
 //
 // Each import gets a new node, whose work counts until it is at rest. --profile distorts times.
@@ -20,7 +20,7 @@ import { checkSales, CREATE_TABLE, FILE_FORMS, type FileForm, writeSales } from 
 import { describeMachine, formatMachine } from './machine.ts';
 import { GrowingCluster, type NodePlace } from './real-data/growing-cluster.ts';
 import { untilAtRest, usageOf } from './real-data/usage.ts';
-import { medianOf } from './statistics.ts';
+import { medianOf, RATIO_ROUNDS, ratioText } from './statistics.ts';
 import { inTurn } from './volume/rounds.ts';
 
 interface Cost {
@@ -45,7 +45,7 @@ const NO_COST: Cost = { seconds: 0, cpuSeconds: 0, memoryBytes: 0 };
 const { values: options } = parseArgs({
   options: {
     records: { type: 'string', default: '300000' },
-    rounds: { type: 'string', default: '3' },
+    rounds: { type: 'string', default: String(RATIO_ROUNDS) },
     rows: { type: 'string', default: Object.keys(FILE_FORMS).join(',') },
     against: { type: 'string' },
     profile: { type: 'string' },
@@ -91,11 +91,13 @@ function mediansOf(samples: readonly ImportSample[], ours: readonly ImportSample
     'node CPU s': medianBy(({ node }) => node.cpuSeconds),
     'command MiB': Math.round(medianBy(({ command }) => command.memoryBytes / 2 ** 20)),
     'node MiB': Math.round(medianBy(({ node }) => node.memoryBytes / 2 ** 20)),
-    'our work per CPU s ×': medianBy((sample) => {
-      const our = ours[samples.indexOf(sample)];
-      assert(our);
-      return cpuSecondsOf(sample) / cpuSecondsOf(our);
-    }),
+    'our work per CPU s ×': ratioText(
+      samples.map((sample, round) => {
+        const our = ours[round];
+        assert(our);
+        return cpuSecondsOf(sample) / cpuSecondsOf(our);
+      }),
+    ),
   };
 }
 

@@ -1,7 +1,7 @@
 import { formatNumber, formatRate, formatTable } from '../src/cli/bench/table.ts';
 import type { Timing } from './options.ts';
 import type { LoadProcess } from './rounds.ts';
-import { medianOf } from './statistics.ts';
+import { medianOf, ratioText } from './statistics.ts';
 import type { Applications } from './systems/applications.ts';
 import type { LibraryResult } from './systems/library-process.ts';
 
@@ -56,10 +56,7 @@ export function formatLibrary(samples: readonly LibrarySamples[]): string {
       1,
     ),
     formatRate(medianOf(rounds, ({ httpPerSecond }) => httpPerSecond)),
-    formatNumber(
-      medianOf(rounds, ({ inside, httpPerSecond }) => perSecond(inside) / httpPerSecond),
-      2,
-    ),
+    ratioText(rounds.map(({ inside, httpPerSecond }) => perSecond(inside) / httpPerSecond)),
   ]);
   return formatTable(head, lines);
 }

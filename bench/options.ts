@@ -1,5 +1,6 @@
 import { parseArgs } from 'node:util';
 
+import { RATIO_ROUNDS } from './statistics.ts';
 import { selectRows, type Selection } from './workloads/all.ts';
 
 const SYSTEMS = ['quorlite', 'tls', 'changes', 'sqlite', 'library', 'dqlite', 'sidecar'] as const;
@@ -59,7 +60,8 @@ npm run bench -- craq [options]    benchmark chain replication; see craq --help
                     memory or large
   --nodes N         the size of each cluster (default: 3)
   --minutes N       how long "memory" loads each system (default: 90 seconds)
-  --rounds N        how many times each workload is measured on each system (default: 3)
+  --rounds N        how many times each workload is measured on each system
+                    (default: ${RATIO_ROUNDS}); fewer rounds give no ratios
   --sync-delay MS   also measure writes with this delay per disk sync; 0 to skip (default: 1)
   --systems LIST    the systems to measure (default: quorlite,sqlite), chosen from
                     ${SYSTEMS.join(', ')}.
@@ -74,7 +76,7 @@ npm run bench -- craq [options]    benchmark chain replication; see craq --help
 `;
 
 const FULL: Timing = {
-  rounds: 3,
+  rounds: RATIO_ROUNDS,
   settleMs: 4000,
   warmUpMs: 300,
   measureMs: 1200,
@@ -83,7 +85,7 @@ const FULL: Timing = {
 };
 
 const QUICK: Timing = {
-  rounds: 3,
+  rounds: RATIO_ROUNDS,
   settleMs: 600,
   warmUpMs: 100,
   measureMs: 400,
@@ -124,6 +126,10 @@ export function parseOptions(args: readonly string[]): Options | null {
   const usual = values.resqlite === undefined ? ['quorlite', 'sqlite'] : [];
   const systems = new Set((values.systems?.split(',') ?? usual).map(toSystem));
   const { against = null, rqlited = null, floor, minutes } = values;
+  if (values.assert && against !== null && rounds < RATIO_ROUNDS)
+    throw new Error(
+      `Cannot use --assert with --against: it needs --rounds ${RATIO_ROUNDS} or more`,
+    );
   const nodes = toCount('--nodes', values.nodes) || 1;
   if (floor && nodes !== 3) throw new Error('Cannot use --floor with --nodes: it has three nodes');
   const all = selectRows(values.rows === '' ? [] : values.rows.split(','), values.quick);

@@ -1,7 +1,7 @@
 // Measures copies, long statements and small requests on a database of ordinary size, beside plain
 // SQLite. It runs the built package, so `npm run build` comes first. Linux only.
 //
-//   node bench/real-data.ts [--megabytes 300] [--rounds 3] [--rows add-node,scan,...]
+//   node bench/real-data.ts [--megabytes 300] [--rounds 6] [--rows add-node,scan,...]
 //     [--rqlited FILE] [--against COMMIT] [--memory SIZE] [--profile DIR] [--count]
 //
 // --count adds the bytes that are hashed, compressed and copied. It and --profile distort times.
@@ -19,7 +19,7 @@ import type { ServerKind } from './real-data/growing-cluster.ts';
 import { runPlainRound } from './real-data/plain-round.ts';
 import { runRound, SHOP_ROWS, type ShopRound, type ShopSample } from './real-data/round.ts';
 import { createShop, type Shop } from './real-data/shop.ts';
-import { median } from './statistics.ts';
+import { median, RATIO_ROUNDS, ratioText } from './statistics.ts';
 import { nameOfRqlite } from './systems/rqlite.ts';
 import { inTurn } from './volume/rounds.ts';
 
@@ -33,7 +33,7 @@ interface ShopSystem {
 const { values: options } = parseArgs({
   options: {
     megabytes: { type: 'string', default: '300' },
-    rounds: { type: 'string', default: '3' },
+    rounds: { type: 'string', default: String(RATIO_ROUNDS) },
     rows: { type: 'string', default: SHOP_ROWS.join(',') },
     rqlited: { type: 'string' },
     against: { type: 'string' },
@@ -74,16 +74,16 @@ function systemOf(kind: ServerKind): ShopSystem {
   return { name: kind.name, run: (...given) => runRound(kind, ...given), rounds: [] };
 }
 
-function mediansOf(row: string, rounds: readonly ShopRound[]): Record<string, number> {
-  const medianBy = (read: (sample: ShopSample, our: ShopSample) => number): number => {
-    const values = rounds.map(({ samples }, round) => {
+function mediansOf(row: string, rounds: readonly ShopRound[]): object {
+  const valuesOf = (read: (sample: ShopSample, our: ShopSample) => number): number[] =>
+    rounds.map(({ samples }, round) => {
       const sample = samples.get(row);
       const our = ours.rounds[round]?.samples.get(row);
       assert(sample !== undefined && our !== undefined);
       return read(sample, our);
     });
-    return Number(median(values)?.toFixed(2));
-  };
+  const medianBy = (read: (sample: ShopSample) => number): number =>
+    Number(median(valuesOf(read))?.toFixed(2));
   return {
     s: medianBy(({ seconds }) => seconds),
     'CPU s': medianBy(({ cpuSeconds }) => cpuSeconds),
@@ -97,8 +97,10 @@ function mediansOf(row: string, rounds: readonly ShopRound[]): Record<string, nu
     disk: medianBy(({ diskBytes }) => diskBytes / shopBytes),
     MiB: medianBy(({ memoryBytes }) => Math.round(memoryBytes / 2 ** 20)),
     ...(rounds !== ours.rounds && {
-      'our speed ×': medianBy((sample, our) => sample.seconds / our.seconds),
-      'our work per CPU s ×': medianBy((sample, our) => sample.cpuSeconds / our.cpuSeconds),
+      'our speed ×': ratioText(valuesOf((sample, our) => sample.seconds / our.seconds)),
+      'our work per CPU s ×': ratioText(
+        valuesOf((sample, our) => sample.cpuSeconds / our.cpuSeconds),
+      ),
     }),
   };
 }

@@ -3,7 +3,7 @@ import type { Failovers } from './failover.ts';
 import type { LoadResult } from './load/job.ts';
 import type { PlainSamples } from './plain.ts';
 import type { RowSamples } from './rounds.ts';
-import { median, medianOf } from './statistics.ts';
+import { median, medianOf, medianRatio, ratioText } from './statistics.ts';
 import { rowsPerRequest } from './workloads/workload.ts';
 
 /** The results of one benchmark stage, printed as one table. */
@@ -56,17 +56,9 @@ export function mediansOf(row: RowSamples, cluster: string): Medians {
   };
 }
 
-/** Returns our throughput divided by the other cluster's, as the median over all rounds. */
+/** Returns our throughput divided by the other cluster's, or null if there are too few rounds. */
 export function ratioOf(row: RowSamples, ours: string, rival: string): number | null {
-  const rate = (round: number, cluster: string): number | null => {
-    const sample = row.samples.find((each) => each.round === round && each.cluster === cluster);
-    return sample?.result ? perSecond(row, sample.result) : null;
-  };
-  const rounds = [...new Set(row.samples.map(({ round }) => round))];
-  return medianOf(rounds, (round) => {
-    const [our, their] = [rate(round, ours), rate(round, rival)];
-    return our === null || their === null ? null : our / their;
-  });
+  return medianRatio(roundRatios(row, [ours, rival], (result) => perSecond(row, result)));
 }
 
 /** Returns the names of the workloads in which this checkout is clearly slower than `rival`. */
@@ -88,20 +80,24 @@ export function formatRows({ ours, rivals, rows }: Stage): string {
       formatNumber(medians.loadMicroseconds, 0),
       ...rivals.flatMap((rival) => [
         formatRate(mediansOf(row, rival).perSecond),
-        formatNumber(ratioOf(row, ours, rival), 2),
+        ratioText(roundRatios(row, [ours, rival], (result) => perSecond(row, result))),
       ]),
     ];
   });
   return formatTable([...head, ...rivals.flatMap((name) => [`${name} rows/s`, 'ratio'])], lines);
 }
 
-/** Formats the latencies and CPU times of the rivals as a table. */
-export function formatRivals({ rivals, rows }: Stage): string {
+/** Formats the latencies and CPU times of the rivals, and our nodes' CPU time over theirs. */
+export function formatRivals({ ours, rivals, rows }: Stage): string {
+  const head = ['p99 ms', 'p99.9 ms', 'CPU us', 'our CPU ratio'];
   return formatTable(
-    ['row', ...rivals.flatMap((name) => [`${name} p50 ms`, 'p99 ms', 'p99.9 ms', 'CPU us'])],
+    ['row', ...rivals.flatMap((name) => [`${name} p50 ms`, ...head])],
     rows.map((row) => [
       row.workload.name,
-      ...rivals.flatMap((rival) => costCells(mediansOf(row, rival))),
+      ...rivals.flatMap((rival) => [
+        ...costCells(mediansOf(row, rival)),
+        ratioText(roundRatios(row, [ours, rival], cpuOfNodes)),
+      ]),
     ]),
   );
 }
@@ -149,6 +145,27 @@ export function formatFailovers(failovers: ReadonlyMap<string, Failovers>): stri
     String(lost.length),
   ]);
   return formatTable(head, lines);
+}
+
+/** Returns, for each round, a figure of the first cluster divided by that of the second. */
+function roundRatios(
+  { samples }: RowSamples,
+  clusters: readonly [string, string],
+  read: (result: LoadResult) => number | null,
+): (number | null)[] {
+  return [...Map.groupBy(samples, ({ round }) => round).values()].map((round) => {
+    const [our = null, their = null] = clusters.map((name) => {
+      const result = round.find(({ cluster }) => cluster === name)?.result;
+      return result ? read(result) : null;
+    });
+    return our === null || their === null ? null : our / their;
+  });
+}
+
+function cpuOfNodes({ cpuMicroseconds }: LoadResult): number | null {
+  const known = cpuMicroseconds.filter((value) => value !== null);
+  if (known.length === 0 || known.length < cpuMicroseconds.length) return null;
+  return known.reduce((total, value) => total + value);
 }
 
 function costCells({ p50Ms, p99Ms, p999Ms, cpuMicroseconds }: Medians): readonly string[] {

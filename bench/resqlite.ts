@@ -10,7 +10,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 
 import { formatTable } from '../src/cli/bench/table.ts';
 import { splitScript } from '../src/sqlite/text/splitter.ts';
-import { medianOf } from './statistics.ts';
+import { medianOf, ratioText } from './statistics.ts';
 import { type BatchTarget, openGrpc, openPlain } from './systems/batches.ts';
 import type { Cluster } from './systems/cluster.ts';
 import { startQuorlite } from './systems/quorlite.ts';
@@ -87,7 +87,7 @@ export function formatFiles(files: readonly FileSamples[]): string {
     String(file.errors),
     medianOf(file.samples, ({ plain }) => plain)?.toFixed(2) ?? '',
     medianOf(file.samples, ({ ours }) => ours)?.toFixed(2) ?? '',
-    ratioOf(file).toFixed(2),
+    ratioText(file.samples.map(({ plain, ours }) => plain / ours)),
     medianOf(file.samples, ({ batch1 }) => batch1)?.toFixed(2) ?? '',
     medianOf(file.samples, ({ batch3 }) => batch3)?.toFixed(2) ?? '',
   ]);
@@ -104,10 +104,6 @@ export function formatFiles(files: readonly FileSamples[]): string {
     ],
     rows,
   );
-}
-
-function ratioOf({ samples }: FileSamples): number {
-  return medianOf(samples, ({ plain, ours }) => plain / ours) ?? 0;
 }
 
 async function measureFile(file: BenchmarkFile, cluster: Cluster, run: Run): Promise<FileSamples> {

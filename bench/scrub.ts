@@ -12,7 +12,7 @@ import { promisify } from 'node:util';
 import { findFreePorts } from '../src/base/net/free-ports.ts';
 import type { ScrubReport } from '../src/cluster/scrub/report.ts';
 import { open, type Quorlite } from '../src/index.ts';
-import { median } from './statistics.ts';
+import { ratioText } from './statistics.ts';
 
 const MIB = 1_048_576;
 const WRITERS = 32;
@@ -113,7 +113,10 @@ async function measureBusy(on: Contender, off: Contender): Promise<void> {
   }
   const mean = (name: 'on' | 'off'): number =>
     Math.round(rates.reduce((sum, round) => sum + round[name], 0) / rates.length);
-  const share = median(rates.map((round) => round.on / round.off))?.toFixed(3);
+  const share = ratioText(
+    rates.map((round) => round.on / round.off),
+    3,
+  );
   console.log(`busy: the check reads ${await readText(on, performance.now() - start)}`);
   console.log(`busy: ${mean('on')} inserts a second with the check, ${mean('off')} without`);
   console.log(`busy: ${share} of the rate, as the median of ${rates.length} rounds`);

@@ -51,9 +51,9 @@ async function growth(): Promise<void> {
   const many = await costs('many', count - SAMPLES);
   for (const [name, { ms, cpuMs }] of many) {
     const before = few.get(name) ?? { ms: NaN, cpuMs: NaN };
-    const ratio = (a: number, b: number): string =>
-      `${a.toFixed(1)} ms, ${(a / b).toFixed(2)} times that with ${FEW}`;
-    console.log(`${name}: ${ratio(ms, before.ms)}; CPU of all nodes ${ratio(cpuMs, before.cpuMs)}`);
+    const both = (a: number, b: number): string =>
+      `${a.toFixed(1)} ms, and ${b.toFixed(1)} with ${FEW}`;
+    console.log(`${name}: ${both(ms, before.ms)}; CPU of all nodes ${both(cpuMs, before.cpuMs)}`);
   }
 }
 
@@ -161,8 +161,8 @@ async function fairness(): Promise<void> {
   await cluster.asleep();
   const one = await rateOf(WRITERS, LOAD_MS, () => write(nameOf(0)));
   const all = await rateOf(WRITERS, LOAD_MS, (at) => write(nameOf(at % count)));
-  const ratio = `${(all / one).toFixed(2)} times the ${one.toFixed(0)} of one database`;
-  console.log(`${WRITERS} tenants make ${all.toFixed(0)} writes a second, ${ratio}`);
+  const single = `one database ${one.toFixed(0)}`;
+  console.log(`${WRITERS} tenants make ${all.toFixed(0)} writes a second, and ${single}`);
   await cluster.asleep();
   const p99 = async (): Promise<number> => {
     const times: number[] = [];
@@ -182,7 +182,7 @@ async function fairness(): Promise<void> {
   };
   for (const [name, step] of Object.entries(noises)) {
     const [beside] = await Promise.all([p99(), rateOf(4, LOAD_MS, step)]);
-    const times = `${(beside / alone).toFixed(2)} times the ${alone.toFixed(1)} ms without it`;
+    const times = `and ${alone.toFixed(1)} ms without it`;
     console.log(`p99 beside a tenant with ${name}: ${beside.toFixed(1)} ms, ${times}`);
   }
 }

@@ -30,12 +30,10 @@ const TIMERS_CAP = 1000;
 
 /** Prints both rates. `cap` is the number of messages that each node handles per second. */
 export async function compareRates(cap: number): Promise<void> {
-  const three = await measure(3, cap);
-  const nine = await measure(9, cap);
-  console.log(`Nine nodes write ${(nine / three).toFixed(2)} times as much as three`);
+  for (const size of [3, 9]) await measure(size, cap);
 }
 
-async function measure(size: number, cap: number): Promise<number> {
+async function measure(size: number, cap: number): Promise<void> {
   await using stack = new AsyncDisposableStack();
   const directory = mkdtempSync(join(tmpdir(), 'quorlite-placement-'));
   stack.defer(() => rmSync(directory, { recursive: true }));
@@ -99,7 +97,6 @@ async function measure(size: number, cap: number): Promise<number> {
     `  messages per write: ${(['write', 'log', 'control'] as const).map(perWrite).join(', ')}`,
   );
   console.log(`  the nodes used ${cores.toFixed(2)} cores`);
-  return rate;
 }
 
 /** Creates the databases. Returns their names, ordered by team. */

@@ -1,5 +1,5 @@
-import { formatNumber, formatRate, formatTable } from '../../src/cli/bench/table.ts';
-import { medianOf } from '../statistics.ts';
+import { formatRate, formatTable } from '../../src/cli/bench/table.ts';
+import { medianOf, ratioText } from '../statistics.ts';
 import type { Applications } from '../systems/applications.ts';
 import { WORKERS_MAX } from './increment.ts';
 
@@ -35,10 +35,7 @@ export function formatAgainst(samples: readonly AgainstSamples[], earlier: strin
     `transaction/${workers}`,
     formatRate(medianOf(rounds, ([ours]) => ours)),
     formatRate(medianOf(rounds, ([, theirs]) => theirs)),
-    formatNumber(
-      medianOf(rounds, ([ours, theirs]) => ours / theirs),
-      2,
-    ),
+    ratioText(rounds.map(([ours, theirs]) => ours / theirs)),
   ]);
   return formatTable(['row', 'tx/s', earlier, 'ratio'], lines);
 }

@@ -4,7 +4,7 @@ import { formatNumber, formatRate, formatTable } from '../../src/cli/bench/table
 import { Child } from '../child.ts';
 import type { Target } from '../load/connection.ts';
 import type { Timing } from '../options.ts';
-import { medianOf } from '../statistics.ts';
+import { medianOf, ratioText } from '../statistics.ts';
 import type { Applications } from '../systems/applications.ts';
 import { Dqlite } from '../systems/dqlite.ts';
 import { DqliteClient } from './dqlite-client.ts';
@@ -126,10 +126,7 @@ export function formatTransactions(samples: readonly TransactionSamples[]): stri
     const rate = (way: Way): string =>
       formatRate(medianOf(rounds, (round) => perSecond(round[way])));
     const ratio = (way: Way): string =>
-      formatNumber(
-        medianOf(rounds, (round) => perSecond(round[way]) / perSecond(round.dqlite)),
-        2,
-      );
+      ratioText(rounds.map((round) => perSecond(round[way]) / perSecond(round.dqlite)));
     const locked = medianOf(rounds, ({ dqlite }) => dqlite.locked / dqlite.committed);
     const rates = [rate('inside'), rate('hrana'), rate('dqlite'), formatNumber(locked, 2)];
     const name = `transaction/${workers}`;

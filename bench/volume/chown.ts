@@ -1,4 +1,4 @@
-// npm run build && node bench/volume/chown.ts [--files 100000] [--rounds 3] [--against COMMIT]
+// npm run build && node bench/volume/chown.ts [--files 100000] [--rounds 6] [--against COMMIT]
 // Measures `chown -R` of files that have that owner, as images run it at each start, beside
 // `find -ls`. Each runs on a fresh mount of a volume of three nodes. It needs root.
 
@@ -9,7 +9,7 @@ import { checkout } from '../../scripts/release/checkout.ts';
 import { ROOT } from '../../scripts/root.ts';
 import { Machines } from '../../test/cluster/run/machines.ts';
 import { sh } from '../../test/volume/volume-test.ts';
-import { median } from '../statistics.ts';
+import { RATIO_ROUNDS, ratioText } from '../statistics.ts';
 import { VolumeCluster } from './cluster.ts';
 import { positiveIn } from './files/options.ts';
 import { isolate } from './processes.ts';
@@ -21,7 +21,7 @@ const COMMANDS = { find: 'find . -ls > /dev/null', chown: 'chown -R 0:0 .' };
 const { values } = parseArgs({
   options: {
     files: { type: 'string', default: '100000' },
-    rounds: { type: 'string', default: '3' },
+    rounds: { type: 'string', default: String(RATIO_ROUNDS) },
     against: { type: 'string' },
   },
 });
@@ -51,7 +51,7 @@ async function measure(name: string, script: string): Promise<void> {
     console.log(`${name}: find -ls ${ms.find} ms, chown -R ${ms.chown} ms`);
     ratios.push(ms.chown / ms.find);
   }
-  console.log(`${name}: chown -R takes ${median(ratios)?.toFixed(2)} times as long`);
+  console.log(`${name}: chown -R takes ${ratioText(ratios)} times as long`);
 }
 
 function fill(folder: string): void {

@@ -6,6 +6,7 @@ import { parseArgs } from 'node:util';
 
 import { checkout } from '../../scripts/release/checkout.ts';
 import { ROOT } from '../../scripts/root.ts';
+import { RATIO_ROUNDS } from '../statistics.ts';
 import { Network } from '../systems/network.ts';
 import { FileClients, type FileStorage } from './files/clients.ts';
 import { startGluster } from './files/gluster.ts';
@@ -28,7 +29,7 @@ const { values } = parseArgs({
     rows: { type: 'string', default: Object.keys(FILE_ROWS).join() },
     systems: { type: 'string', default: SYSTEMS.join() },
     against: { type: 'string' },
-    rounds: { type: 'string', default: '3' },
+    rounds: { type: 'string', default: String(RATIO_ROUNDS) },
     'space-rounds': { type: 'string', default: '1' },
     seconds: { type: 'string', default: '2' },
     'big-mib': { type: 'string', default: '477' },

@@ -9,7 +9,7 @@ import { parseArgs } from 'node:util';
 import { ROOT } from '../../scripts/root.ts';
 import { assert } from '../../src/base/pure/assert.ts';
 import { columnLines } from '../../src/cli/output.ts';
-import { median } from '../statistics.ts';
+import { median, RATIO_ROUNDS, ratioText } from '../statistics.ts';
 import { awaitRest, FileClients, MIB } from './files/clients.ts';
 import { positiveIn } from './files/options.ts';
 import { figureText } from './files/results.ts';
@@ -23,7 +23,7 @@ const { values } = parseArgs({
     'to-mb': { type: 'string', default: '10000' },
     'sample-mib': { type: 'string', default: '64' },
     memory: { type: 'string', default: '512MiB' },
-    rounds: { type: 'string', default: '3' },
+    rounds: { type: 'string', default: String(RATIO_ROUNDS) },
   },
 });
 const positive = positiveIn(values);
@@ -45,19 +45,20 @@ const costs = Object.entries({
   'a MiB, CPU ms': writeSample,
   'the undo of one file, ms': undoDeletion,
   'a failover, ms': failOver,
-}).map(([title, measure]) => ({ title, measure, medians: [] as number[] }));
+}).map(([title, measure]) => ({ title, measure, bySize: [] as number[][] }));
 for (const [step, mib] of stepsMib.entries()) {
   await clients.run(bulkOf(`${cluster.folder}/${step}`, mib));
-  for (const { title, measure, medians } of costs) {
+  for (const { title, measure, bySize } of costs) {
     const figures: number[] = [];
     while (figures.length < rounds) figures.push(await measure());
     console.error(`${sizesMb[step]} MB, ${title}: ${figures.map(figureText).join(', ')}`);
-    medians.push(Number(median(figures)));
+    bySize.push(figures);
   }
 }
-const rows = costs.map(({ title, medians }) => [
+const rows = costs.map(({ title, bySize: [small = [], large = []] }) => [
   title,
-  ...[...medians, Number(medians[1]) / Number(medians[0])].map(figureText),
+  ...[small, large].map(median).map(figureText),
+  ratioText(large.map((figure, round) => figure / Number(small[round]))),
 ]);
 console.log(
   columnLines([['median', ...sizesMb.map((mb) => `${mb} MB`), 'ratio'], ...rows]).join('\n'),

@@ -7,7 +7,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 
 import { Machines } from '../../test/cluster/run/machines.ts';
 import { sh } from '../../test/volume/volume-test.ts';
-import { median } from '../statistics.ts';
+import { median, RATIO_ROUNDS, ratioText } from '../statistics.ts';
 import { VolumeCluster } from './cluster.ts';
 
 const [MEGABYTES = 2000, FILES = 100_000] = process.argv.slice(2).map(Number);
@@ -16,7 +16,6 @@ const KEYS = 2000;
 const FILES_IN_DIRECTORY = 500;
 const FLAGS = ['--election-timeout', '1s'];
 const TAKEOVERS = 5;
-const ROUNDS = 5;
 const ROUND_MS = 300;
 const UPLOAD = crypto.getRandomValues(Buffer.alloc(65_536));
 
@@ -93,12 +92,12 @@ function compare(name: string, operation: Operation): void {
   const sides = [operation(local, localDb), operation(mounted, volumeDb)];
   // The first round warms the caches.
   const rounds = Array.from(
-    { length: ROUNDS + 1 },
+    { length: RATIO_ROUNDS + 1 },
     () => sides.map(rateOf) as [number, number],
   ).slice(1);
   const rate = median(rounds.map(([, volume]) => volume))?.toFixed(0);
-  const ratio = median(rounds.map(([own, volume]) => volume / own));
-  console.log(`${name}: ${rate}/s, ${ratio?.toFixed(2)} times the local rate`);
+  const ratio = ratioText(rounds.map(([own, volume]) => volume / own));
+  console.log(`${name}: ${rate}/s, ${ratio} times the local rate`);
 }
 
 function rateOf(run: (step: number) => unknown): number {

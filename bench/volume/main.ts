@@ -1,5 +1,5 @@
 // npm run build && node bench/volume/main.ts [--rows tar,pocketbase-1] [--systems local,fsync] \
-//   [--against COMMIT] [--rounds 4] [--seconds 1] [--warm-up 2] [--round-trip 2] [--sync 2]
+//   [--against COMMIT] [--rounds 6] [--seconds 1] [--warm-up 2] [--round-trip 2] [--sync 2]
 // Measures applications on a volume with the delays of ordinary machines, beside a local folder and
 // GlusterFS. It needs root. docs/internals/benchmarking.md describes the rows and the options.
 
@@ -9,6 +9,7 @@ import { parseArgs } from 'node:util';
 import { checkout } from '../../scripts/release/checkout.ts';
 import { ROOT } from '../../scripts/root.ts';
 import { must } from '../../src/base/pure/assert.ts';
+import { RATIO_ROUNDS } from '../statistics.ts';
 import { chosenFrom, positiveIn } from './files/options.ts';
 import { inTurn } from './rounds.ts';
 import { mountGluster } from './testbed/gluster.ts';
@@ -46,7 +47,7 @@ const { values } = parseArgs({
     systems: { type: 'string' },
     against: { type: 'string' },
     litefs: { type: 'string' },
-    rounds: { type: 'string', default: '4' },
+    rounds: { type: 'string', default: String(RATIO_ROUNDS) },
     seconds: { type: 'string', default: '1' },
     'warm-up': { type: 'string', default: '2' },
     files: { type: 'string', default: '150' },

@@ -12,7 +12,7 @@ import { checkout } from '../../scripts/release/checkout.ts';
 import { ROOT } from '../../scripts/root.ts';
 import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { releaseOf } from '../../test/releases/releases.ts';
-import { medianOf } from '../statistics.ts';
+import { medianOf, RATIO_ROUNDS, ratioText } from '../statistics.ts';
 import { chosenFrom } from './files/options.ts';
 import { compareSites } from './rounds.ts';
 import { type Site, volumeSite } from './sites.ts';
@@ -67,7 +67,6 @@ const UNMAP = 'for page in pages: libc.munmap(page, 4096)';
 
 /** How long the mapped files are left alone before they count as idle. */
 const IDLE_MS = 1500;
-const ROUNDS = 3;
 
 /** Runs code in the server. */
 type Ask = (code: string) => Promise<void>;
@@ -109,7 +108,7 @@ async function measureCommits({ name, ask, askDirectly }: ProxiedSite): Promise<
   await rate(2 * roundMs);
   const rounds: Record<'alone' | 'changed' | 'idle', number>[] = [];
   let before = await rate(roundMs);
-  while (rounds.length < ROUNDS) {
+  while (rounds.length < RATIO_ROUNDS) {
     await ask(MAP);
     const [changed] = await Promise.all([rate(roundMs), delay(IDLE_MS)]);
     const idle = await rate(roundMs);
@@ -120,7 +119,7 @@ async function measureCommits({ name, ask, askDirectly }: ProxiedSite): Promise<
   }
   for (const row of ['alone', 'changed', 'idle'] as const) {
     const median = medianOf(rounds, (round) => round[row])?.toFixed(0);
-    const ratio = medianOf(rounds, (round) => round[row] / round.alone)?.toFixed(2);
+    const ratio = ratioText(rounds.map((round) => round[row] / round.alone));
     console.log(`commit-${row}, ${name}: ${median}/s, ${ratio} times alone`);
   }
 }

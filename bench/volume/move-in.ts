@@ -1,7 +1,7 @@
 // Measures how a folder moves into a volume on three nodes, beside `cp -a` with a sync. It runs the
 // built package, so `npm run build` comes first. It needs root.
 //
-//   node bench/volume/move-in.ts [--files 100000] [--megabytes 290] [--rounds 3]
+//   node bench/volume/move-in.ts [--files 100000] [--megabytes 290] [--rounds 6]
 //     [--folders files,database] [--ways run,create] [--against COMMIT] [--profile DIR]
 //
 // `run` lasts from the start of the nodes to that of the application. `create` is the command
@@ -23,7 +23,7 @@ import { run } from '../../test/fault/isolated.ts';
 import { untilReady } from '../../test/volume/attached-machines.ts';
 import { describeMachine, formatMachine } from '../machine.ts';
 import { createShop, seeded, textOf } from '../real-data/shop.ts';
-import { median } from '../statistics.ts';
+import { median, RATIO_ROUNDS, ratioText } from '../statistics.ts';
 import { VolumeCluster } from './cluster.ts';
 import { cpuOfNamespace, isolate, untilQuiet } from './processes.ts';
 import { inTurn } from './rounds.ts';
@@ -53,7 +53,7 @@ const { values: options } = parseArgs({
   options: {
     files: { type: 'string', default: '100000' },
     megabytes: { type: 'string', default: '290' },
-    rounds: { type: 'string', default: '3' },
+    rounds: { type: 'string', default: String(RATIO_ROUNDS) },
     folders: { type: 'string', default: Object.keys(FOLDERS).join() },
     ways: { type: 'string', default: Object.keys(WAYS).join() },
     against: { type: 'string' },
@@ -189,15 +189,15 @@ function digestOf(folder: string): string {
   return hash.digest('hex');
 }
 
-function mediansOf(costs: readonly Cost[], ours: readonly Cost[]): Record<string, number> {
-  const medianBy = (read: (cost: Cost, our: Cost) => number): number => {
-    const values = costs.map((cost, round) => read(cost, ours[round] as Cost));
-    return Number(median(values)?.toPrecision(3));
-  };
+function mediansOf(costs: readonly Cost[], ours: readonly Cost[]): object {
+  const medianBy = (read: (cost: Cost) => number): number =>
+    Number(median(costs.map(read))?.toPrecision(3));
+  const ratioBy = (read: (cost: Cost, our: Cost) => number): string =>
+    ratioText(costs.map((cost, round) => read(cost, ours[round] as Cost)));
   return {
     s: medianBy(({ seconds }) => seconds),
     'CPU s': medianBy(({ cpuSeconds }) => cpuSeconds),
-    'our speed ×': medianBy((cost, our) => cost.seconds / our.seconds),
-    'our work per CPU s ×': medianBy((cost, our) => cost.cpuSeconds / our.cpuSeconds),
+    'our speed ×': ratioBy((cost, our) => cost.seconds / our.seconds),
+    'our work per CPU s ×': ratioBy((cost, our) => cost.cpuSeconds / our.cpuSeconds),
   };
 }

@@ -13,6 +13,7 @@ import { parseArgs } from 'node:util';
 import { checkout } from '../../scripts/release/checkout.ts';
 import { ROOT } from '../../scripts/root.ts';
 import { must } from '../../src/base/pure/assert.ts';
+import { medianRatio, ratioText } from '../statistics.ts';
 import { positiveIn } from './files/options.ts';
 import { cpuOf, sum, writtenBytesOf } from './processes.ts';
 import { inTurn } from './rounds.ts';
@@ -146,6 +147,7 @@ function busyRow(side: PinSide, before: PinSide): object {
       const other = must(before.rounds[at], () => `The round ${at} is missing`);
       return round[above] / round[below] / (other[above] / other[below]);
     });
+    if (medianRatio(ratios) === null) return ratioText(ratios);
     const percent = 100 * (of(side) / of(before) - 1);
     return `${percent.toFixed(1)} ± ${(100 * standardErrorOf(ratios)).toFixed(1)} %`;
   };

@@ -1,6 +1,6 @@
 /** Measures one row on several sites, which take turns. */
 
-import { medianOf } from '../statistics.ts';
+import { medianOf, RATIO_ROUNDS, ratioText } from '../statistics.ts';
 import type { Site } from './sites.ts';
 
 /** What each client of a row repeats. It throws or rejects if it fails. */
@@ -26,9 +26,6 @@ interface Sample {
   readonly cpuMs: ReadonlyMap<string, number>;
 }
 
-/** An even number, so that both orders count equally. */
-const ROUNDS = 4;
-
 /** Returns the order of a round. Every other round runs backwards. */
 export function inTurn<T>(items: readonly T[], round: number): readonly T[] {
   return round % 2 === 0 ? items : items.toReversed();
@@ -38,7 +35,7 @@ export function inTurn<T>(items: readonly T[], round: number): readonly T[] {
 export async function compareSites(plan: RowPlan, contenders: readonly Contender[]): Promise<void> {
   for (const contender of contenders) await sample(contender, { ...plan, roundMs: plan.warmUpMs });
   const rounds: Sample[][] = [];
-  while (rounds.length < ROUNDS) {
+  while (rounds.length < RATIO_ROUNDS) {
     const round: Sample[] = [];
     for (const [at, contender] of inTurn([...contenders.entries()], rounds.length))
       round[at] = await sample(contender, plan);
@@ -48,7 +45,9 @@ export async function compareSites(plan: RowPlan, contenders: readonly Contender
     String(medianOf(rounds, read)?.toFixed(digits));
   for (const [at, { site }] of contenders.entries()) {
     const ratios = contenders.slice(0, at).map((other, otherAt) => {
-      const ratio = figure(2, (round) => Number(round[at]?.rate) / Number(round[otherAt]?.rate));
+      const ratio = ratioText(
+        rounds.map((round) => Number(round[at]?.rate) / Number(round[otherAt]?.rate)),
+      );
       return `, ${ratio} times ${other.site.name}`;
     });
     const times = Object.keys(cpuOf(site)).map(

@@ -1,5 +1,5 @@
 import { columnLines } from '../../../src/cli/output.ts';
-import { median } from '../../statistics.ts';
+import { median, ratioText } from '../../statistics.ts';
 import type { RowFigures } from './rows.ts';
 
 /** The figures of one round. */
@@ -27,18 +27,22 @@ const RATIOS: readonly Ratio[] = [
 /** Returns a table with the medians of all figures and ratios, and a column for each system. */
 export function resultLines(results: readonly RoundResult[]): string[] {
   const systems = [...Map.groupBy(results, ({ system }) => system)];
-  const line = (title: string, row: string, read: (one: RoundResult) => number | undefined) => [
-    title,
-    ...systems.map(([, own]) =>
-      figureText(median(own.flatMap((one) => (one.row === row ? (read(one) ?? []) : [])))),
-    ),
-  ];
+  const lineOf =
+    (format: (values: readonly number[]) => string) =>
+    (title: string, row: string, read: (one: RoundResult) => number | undefined) => [
+      title,
+      ...systems.map(([, own]) =>
+        format(own.flatMap((one) => (one.row === row ? (read(one) ?? []) : []))),
+      ),
+    ];
+  const line = lineOf((values) => figureText(median(values)));
+  const ratioLine = lineOf(ratioText);
   const figures = [...new Map(results.map((one) => [one.row, one.figures]))].flatMap(
     ([row, units]) =>
       Object.keys(units).map((unit) => line(`${row}: ${unit}`, row, (one) => one.figures[unit])),
   );
   const ratios = RATIOS.map(([row, unit, over]) =>
-    line(`${row}: speed by ${unit}, times ${Object.values(over).join()}`, row, (one) => {
+    ratioLine(`${row}: speed by ${unit}, times ${Object.values(over).join()}`, row, (one) => {
       const key = keyOf({ ...one, ...over });
       const base = results.find((other) => keyOf(other) === key);
       if (base === undefined) return undefined;

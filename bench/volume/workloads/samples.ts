@@ -1,7 +1,7 @@
 /** Measures the rounds of a row, and formats their medians. */
 
 import { columnLines } from '../../../src/cli/output.ts';
-import { median } from '../../statistics.ts';
+import { median, ratioText } from '../../statistics.ts';
 import { figureText } from '../files/results.ts';
 import { sum } from '../processes.ts';
 import type { WorkSystem } from './systems.ts';
@@ -62,9 +62,9 @@ export function rateLines(
   const lines = [...rows].map(([row, samples]) => {
     const ratesOf = (name: string): number[] => samples.get(name)?.map(({ rate }) => rate) ?? [];
     const quotients = ratios.map(([own, base]) =>
-      ratesOf(own).map((rate, round) => rate / Number(ratesOf(base)[round])),
+      ratioText(ratesOf(own).map((rate, round) => rate / Number(ratesOf(base)[round]))),
     );
-    return [row, ...[...systems.map(ratesOf), ...quotients].map(median).map(figureText)];
+    return [row, ...systems.map(ratesOf).map(median).map(figureText), ...quotients];
   });
   return columnLines([
     ['per second', ...systems, ...ratios.map((pair) => pair.join('/'))],
