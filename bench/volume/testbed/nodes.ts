@@ -35,6 +35,8 @@ export class TestbedNodes {
   readonly #stack: AsyncDisposableStack;
   readonly #cli: readonly string[];
   readonly #directory: string;
+  /** The command that holds each volume. */
+  readonly #mounts = new Map<string, Program>();
   /** The holder's HTTP address. */
   readonly url: string;
   /** The data directory of each node. */
@@ -54,7 +56,7 @@ export class TestbedNodes {
     const script = join(root, 'dist/cli/main.js');
     if (!fs.existsSync(script)) throw new Error(`${script} is missing. Run: npm run build`);
     const machines = await testbed.connect(stack);
-    stack.defer(() => uncover(machines[0].directory));
+    for (const { directory } of machines) stack.defer(() => uncover(directory));
     const nodes = new TestbedNodes(stack, machines, { script, port: testbed.nextPort() });
     await nodes.#serve(machines, flags);
     return nodes;
@@ -84,14 +86,16 @@ export class TestbedNodes {
 
   /** Creates a volume, mounts it on the holder, and returns its folder. */
   async mount(name: string, { create = [], mount = [] }: TestbedVolumeFlags = {}): Promise<string> {
-    const folder = join(this.#directory, `volume-${name}`);
     await this.command('volume', 'create', name, ...create);
-    const words = ['volume', 'mount', name, folder, '--data', join(this.#directory, 'node')];
-    const hold = ['sh', '-c', 'echo holding >&2; exec sleep 86400'];
-    const command = startServer(this.#stack, [...this.#cli, ...words, ...mount, '--', ...hold]);
-    await untilLogged(command, 'holding');
+    const folder = await this.#hold(name, this.#directory, mount);
     await fs.promises.chmod(folder, 0o755);
     return folder;
+  }
+
+  /** Ends the holder's mount of a volume, mounts it on the second node, and returns that folder. */
+  async mountOnStandby(name: string): Promise<string> {
+    await must(this.#mounts.get(name), () => `${name} is not mounted`).end('SIGTERM');
+    return await this.#hold(name, this.machines[1].directory, ['--wait']);
   }
 
   /** Runs a command of the CLI at the holder, and returns its output. */
@@ -104,6 +108,16 @@ export class TestbedNodes {
     const text = await (await fetch(`${this.url}/metrics`)).text();
     const series = text.matchAll(new RegExp(`^${name}(?:\\{.*\\})? (\\S+)`, 'gm'));
     return sum([...series].map((match) => Number(match[1])));
+  }
+
+  async #hold(name: string, directory: string, flags: readonly string[]): Promise<string> {
+    const folder = join(directory, `volume-${name}`);
+    const words = ['volume', 'mount', name, folder, '--data', join(directory, 'node')];
+    const hold = ['sh', '-c', 'echo holding >&2; exec sleep 86400'];
+    const command = startServer(this.#stack, [...this.#cli, ...words, ...flags, '--', ...hold]);
+    this.#mounts.set(name, command);
+    await untilLogged(command, 'holding');
+    return folder;
   }
 
   async #serve(machines: MachineTrio, flags: readonly string[]): Promise<void> {
