@@ -155,6 +155,8 @@ export class OwnFolderUpkeep {
     // The catalog can change during a step, so all ids are looked up before the first.
     const steps = this.#judged.map((one) => ({ ...one, id: this.#idOf(one.folder) }));
     for (const one of steps) {
+      // A node that has stopped during a sync no longer owns its data directory.
+      if (this.#parts.scope.isStopped) return;
       try {
         if (!(await this.#takeStep(one))) unfinished.add(one.folder.volume);
       } catch (error) {
@@ -189,8 +191,9 @@ export class OwnFolderUpkeep {
         // A holder that was cut off still has its mount. A new volume may use the scratch files.
         if (folder.directory === folder.volume && isOpen(folder.volume))
           return folder.hasOnlyScratch;
-        await folders.discard(folder);
+        // The folder is discarded even if its sync fails.
         this.#hasDiscarded = true;
+        await folders.discard(folder);
         this.#parts.logger.info?.('Deleting the local files of a volume that is gone', {
           volume: folder.volume,
         });
