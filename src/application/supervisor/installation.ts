@@ -70,17 +70,10 @@ export class Installation {
   /** As of the latest inspection. */
   get report(): Required<Pick<InstanceReport, 'version' | 'obstacle' | 'warnings' | 'options'>> {
     const version = this.#latest?.version ?? null;
-    const error = this.#inspection.trouble?.() ?? this.#failedStart;
-    const problem =
-      this.#latest?.problem ??
-      error ??
-      this.#parts.node.problem ??
-      (this.#parts.successors.haveMoreRoom ? FULL_DISK : null);
     const required = this.#latest && this.#parts.agent.catalog.orders.version;
-    const obstacle = obstacleOf({ version, problem }, required);
     return {
       version,
-      obstacle: obstacle?.message === error ? { ...obstacle, mayNameFiles: true } : obstacle,
+      obstacle: this.#machineObstacle ?? obstacleOf({ version, problem: null }, required),
       warnings: [
         ...(this.#inspection.warnings?.() ?? []),
         ...(this.#comparison?.differences ?? []),
@@ -137,6 +130,16 @@ export class Installation {
       told = found;
       await sleep(clock, INSPECT_MS, signal);
     }
+  }
+
+  get #machineObstacle(): StartObstacle | null {
+    const found = this.#latest?.problem ?? null;
+    if (found !== null) return { kind: 'machine', message: found };
+    const error = this.#inspection.trouble?.() ?? this.#failedStart;
+    if (error !== null) return { kind: 'machine', message: error, mayNameFiles: true };
+    const problem =
+      this.#parts.node.problem ?? (this.#parts.successors.haveMoreRoom ? FULL_DISK : null);
+    return problem === null ? null : { kind: 'machine', message: problem };
   }
 
   async #inspectOnce(): Promise<Installed> {

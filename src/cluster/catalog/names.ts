@@ -60,7 +60,10 @@ export function unknownDatabase(name: string, names: SortedMap<string, unknown>)
   );
 }
 
-/** Removes the list of names that `unknownDatabase` has put into a message. */
+/**
+ * Removes the list of names that `unknownDatabase` has put into a message. The list cannot be a
+ * field, because an error reaches another node as its code and its message.
+ */
 export function withoutExistingNames(message: string): string {
   return message.replaceAll(/; existing databases: [^;]*/g, '');
 }
