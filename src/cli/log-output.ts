@@ -9,6 +9,9 @@
 import fs from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isatty } from 'node:tty';
+import { inspect } from 'node:util';
+
+import { visibleLines } from '../base/pure/visible.ts';
 
 /** About 5,000 lines. */
 const BUFFER_BYTES_MAX = 1024 * 1024;
@@ -47,6 +50,18 @@ export async function exitWhenFlushed(code: number): Promise<never> {
   // A normal exit would wait for the thread that is blocked in its write.
   if (outputs.values().some(({ isWriting }) => isWriting)) process.kill(process.pid, 'SIGKILL');
   process.exit(code);
+}
+
+/**
+ * Ends the process after an uncaught exception as Node does, but escapes the stack. No other code
+ * may run in the broken state, so the write does not wait for the stream.
+ */
+export function exitForUncaught(error: unknown): never {
+  try {
+    fs.writeFileSync(2, visibleLines(`${inspect(error)}\n`));
+  } finally {
+    process.exit(1);
+  }
 }
 
 /** Writes to a descriptor in order, and never blocks. */

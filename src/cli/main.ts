@@ -1,7 +1,9 @@
 // The entry point. bin/quorlite.js imports it after checking the Node version.
 
-import { exitWhenFlushed } from './log-output.ts';
+import { exitForUncaught, exitWhenFlushed } from './log-output.ts';
 import { run } from './run.ts';
+
+process.on('uncaughtException', exitForUncaught);
 
 // Hide Node 22's warning that node:sqlite is experimental. A node uses that module only to lock its
 // data directory.

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 
 import { capture } from '../base/system/stdio.suite.ts';
@@ -41,4 +42,16 @@ test('an error about the command line escapes the word that it quotes', async ()
   using errors = capture('stderr', 'terminal');
   assert.equal(await run([NAME]), 2);
   assert.match(errors.text(), ESCAPED);
+});
+
+test('the stack of an uncaught exception is escaped', () => {
+  const crash = `new Error('outer', { cause: new Error(${JSON.stringify(NAME)}) })`;
+  const script = `process.stdout.write = () => void Promise.reject(${crash});
+    process.argv = ['node', 'quorlite', '--version'];
+    await import(${JSON.stringify(import.meta.resolve('./main.ts'))});`;
+  const { status, stderr } = spawnSync(process.execPath, ['--input-type=module', '-e', script]);
+  assert.equal(status, 1);
+  assert.match(String(stderr), /Error: outer\n +at /);
+  assert.match(String(stderr), ESCAPED);
+  assert.doesNotMatch(String(stderr), /[\x1b\x9b\u202e]/);
 });

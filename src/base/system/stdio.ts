@@ -38,11 +38,22 @@ type Written = (error?: Error | null) => void;
 const DESCRIPTORS = { stdout: 1, stderr: 2 } as const;
 const ERASE_LINE = '\r\x1b[K';
 
+/** Turns the data for one terminal into text that cannot command it. */
+export class TerminalText {
+  /** Holds the start of a character that is split between two pieces of bytes. */
+  readonly #decoder = new TextDecoder('utf-8', { ignoreBOM: true });
+
+  /** Returns what the terminal gets for the next piece. */
+  escape(piece: string | Uint8Array): string {
+    if (isBytes(piece)) return visibleLines(this.#decoder.decode(piece, { stream: true }));
+    return visibleLines(this.#decoder.decode() + piece);
+  }
+}
+
 /** Standard output or standard error. */
 export class StandardStream {
   readonly #name: keyof typeof DESCRIPTORS;
-  /** Holds the start of a character that is split between two writes of bytes. */
-  readonly #decoder = new TextDecoder('utf-8', { ignoreBOM: true });
+  readonly #terminal = new TerminalText();
 
   constructor(name: keyof typeof DESCRIPTORS) {
     this.#name = name;
@@ -87,10 +98,8 @@ export class StandardStream {
       const exact = isBytes(data) ? data : this.#render(data, (text) => text);
       return this.#stream.write(exact, done);
     }
-    const text = isBytes(data)
-      ? visibleLines(this.#decoder.decode(data, { stream: true }))
-      : this.#decoder.decode() + this.#render(data, visibleLines);
-    return this.#stream.write(text, done);
+    const escape = (piece: string | Uint8Array): string => this.#terminal.escape(piece);
+    return this.#stream.write(isBytes(data) ? escape(data) : this.#render(data, escape), done);
   }
 
   /** Like `write`, for lines of JSON. They keep their values on a terminal too. */

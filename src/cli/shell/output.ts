@@ -3,9 +3,8 @@ import { isatty } from 'node:tty';
 
 import { syncName, syncPath } from '../../base/disk/durable.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
-import { visibleLines } from '../../base/pure/visible.ts';
 import type { Progress } from '../../base/system/progress.ts';
-import { stderr, type StyledText, unstyled } from '../../base/system/stdio.ts';
+import { stderr, type StyledText, TerminalText, unstyled } from '../../base/system/stdio.ts';
 
 /** The output of a shell session: standard output, or a file set by `.output` or `.once`. */
 export class Output {
@@ -21,8 +20,7 @@ export class Output {
    * - `last`: after the current statement or command, which is the one that follows `.once`.
    */
   #until: 'closed' | 'next' | 'last' = 'closed';
-  /** Holds the start of a character that is split between two writes to a terminal. */
-  readonly #decoder = new TextDecoder('utf-8', { ignoreBOM: true });
+  readonly #terminal = new TerminalText();
   readonly #write: (text: StyledText | Uint8Array) => void;
 
   /** `write` receives the output while no file is open. */
@@ -40,9 +38,7 @@ export class Output {
     const descriptor = this.#descriptor;
     const data = text instanceof Uint8Array ? text : unstyled(text);
     // The file may be a terminal, such as /dev/tty.
-    const shown = isatty(descriptor)
-      ? visibleLines(this.#decoder.decode(Buffer.from(data), { stream: true }))
-      : data;
+    const shown = isatty(descriptor) ? this.#terminal.escape(data) : data;
     this.#try(() => writeFileSync(descriptor, shown));
   }
 
