@@ -43,6 +43,7 @@ export const CONSEQUENCES: Readonly<Record<ErrorCode, Consequence>> = {
   'wrong-host': { effect: 'none', retry: 'never' },
   'too-large': { effect: 'none', retry: 'never' },
   'transaction-ended': { effect: 'none', retry: 'never' },
+  'session-ended': { effect: 'none', retry: 'never' },
   forgotten: { effect: 'none', retry: 'never' },
   'not-kept': { effect: 'none', retry: 'never' },
   'unknown-database': { effect: 'none', retry: 'never' },

@@ -30,6 +30,8 @@ export type ErrorCode =
   | 'unknown-outcome'
   /** The transaction has already ended, and none of its changes were committed. */
   | 'transaction-ended'
+  /** The session has lost its temporary objects, and runs no more statements: nothing was done. */
+  | 'session-ended'
   /** The request was already executed, but its response is no longer stored. */
   | 'already-done'
   /**

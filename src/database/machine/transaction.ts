@@ -11,18 +11,13 @@
 import { assert, must } from '../../base/pure/assert.ts';
 import type { Caller } from '../../base/pure/caller.ts';
 import type { Clock } from '../../base/pure/clock.ts';
-import type { QuorliteError } from '../../base/pure/errors.ts';
+import { hasCode, type QuorliteError } from '../../base/pure/errors.ts';
 import type { ConnectionWork, Unfinished } from '../../sqlite/execute/work.ts';
 import type { Pin } from '../../sqlite/pages/pins.ts';
 import type { PageVersions } from '../../sqlite/pages/versions.ts';
 import type { DatabaseLimits } from '../../sqlite/request/database-settings.ts';
 import { encodeWork } from '../../sqlite/request/encode.ts';
-import {
-  ENDED,
-  isSessionEnded,
-  keptIdOf,
-  withKeptId,
-} from '../../sqlite/request/kept-temporary.ts';
+import { ENDED, keptIdOf, withKeptId } from '../../sqlite/request/kept-temporary.ts';
 import { takeSession, withSession } from '../../sqlite/request/session-state.ts';
 import type { LocalSqlite } from '../state/local-sqlite.ts';
 import {
@@ -215,7 +210,7 @@ export class Transaction {
       reject: (error) => {
         onFailure(error);
         const written = failedWrite(job, error);
-        if (!isSessionEnded(error)) return answer(written);
+        if (!hasCode(error, 'session-ended')) return answer(written);
         if (id !== null) sessions.close(id);
         answer(withNextId(written, work, ENDED.tooLarge));
       },

@@ -1,12 +1,7 @@
 import { isOutcomeUnknown } from '../../base/pure/error-table.ts';
-import { type ErrorCode, messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { type ErrorCode, hasCode, messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { Statement } from '../../sqlite/request/command.ts';
-import {
-  ENDED,
-  isSessionEnded,
-  keptIdOf,
-  withKeptId,
-} from '../../sqlite/request/kept-temporary.ts';
+import { ENDED, keptIdOf, withKeptId } from '../../sqlite/request/kept-temporary.ts';
 import {
   DEFER_KEYS,
   mergeSession,
@@ -26,7 +21,12 @@ import {
 import { describeLost, type Played, playLost, type Verdict } from './lost-transaction.ts';
 
 /** Errors that reject a request before it runs, and so leave its transaction unchanged. */
-const REJECTED: ReadonlySet<ErrorCode> = new Set(['invalid-request', 'too-large', 'forgotten']);
+const REJECTED: ReadonlySet<ErrorCode> = new Set([
+  'invalid-request',
+  'too-large',
+  'forgotten',
+  'session-ended',
+]);
 
 /** A client carries its levels with each request. Longer ones count as those of BEGIN. */
 const LEVELS_LENGTH_MAX = 10_000;
@@ -131,7 +131,8 @@ export class Session {
       return reply;
     } catch (cause) {
       // The former leader may lead again. It must not run the statements after a refused one.
-      if (isSessionEnded(cause) && before !== undefined && keptIdOf(before) !== ENDED.tooLarge)
+      const hasEnded = hasCode(cause, 'session-ended');
+      if (hasEnded && before !== undefined && keptIdOf(before) !== ENDED.tooLarge)
         shared.state = withKeptId(before, ENDED.gone);
       if (wasRejected(cause)) throw cause;
       const isOver = isOutcomeUnknown(cause) && commitNothing(statements, transaction !== null);

@@ -35,6 +35,7 @@ const STATUS: Readonly<Record<ErrorCode, status>> = {
   'unknown-outcome': status.UNKNOWN,
   forgotten: status.UNKNOWN,
   'transaction-ended': status.ABORTED,
+  'session-ended': status.FAILED_PRECONDITION,
   sql: status.ABORTED,
   'already-done': status.ALREADY_EXISTS,
   'not-followed': status.FAILED_PRECONDITION,

@@ -68,6 +68,7 @@ const WORDINGS: Readonly<Record<ErrorCode, Wording>> = {
   ),
   superseded: outside(503, before('leadership lost before the write was committed')),
   'transaction-ended': outside(409, asIs),
+  'session-ended': outside(400, asIs),
   'already-done': outside(409, asIs),
   forgotten: outside(409, asIs),
   'not-kept': outside(410, asIs),

@@ -11,8 +11,6 @@ import { NO_OBJECTS, OVERFLOW } from './temporary-objects.ts';
 /** The ids of a session that has ended. Nothing is ever kept under them. */
 export const ENDED = { gone: 'gone', tooLarge: 'too large' } as const;
 
-const ENDED_PREFIX = 'Cannot run the statement: this session has ended, because ';
-
 /** Returns the id under which the leader keeps the session's temporary database, or null. */
 export function keptIdOf(session: SessionState | null | undefined): string | null {
   const first = session?.temporary?.[0];
@@ -39,7 +37,8 @@ export function sessionEnded(reason: string): QuorliteError {
   const remedy =
     'Open a new session (in the shell, with .use). If the objects had the only copy of some ' +
     'rows, "quorlite database restore" brings those back';
-  return new QuorliteError('invalid-request', `${ENDED_PREFIX}${reason}. ${remedy}`);
+  const text = `Cannot run the statement: this session has ended, because ${reason}`;
+  return new QuorliteError('session-ended', `${text}. ${remedy}`);
 }
 
 /** Returns the error for a session whose temporary database has exceeded `bytesMax`. */
@@ -48,9 +47,4 @@ export function sessionTooLarge(bytesMax: number): QuorliteError {
     `its temporary objects exceeded the ${bytesMax} bytes that a node keeps between requests. ` +
       'Create, use and drop larger ones in one transaction',
   );
-}
-
-/** Whether `error` comes from `sessionEnded`, on any node. */
-export function isSessionEnded(error: unknown): boolean {
-  return error instanceof QuorliteError && error.message.includes(ENDED_PREFIX);
 }
