@@ -356,16 +356,19 @@ test('a temporary table and query_only protect stored rows from later commands',
   assert.match(await rowsOf('SELECT sum(a) FROM guarded'), /^1\s*$/m);
 });
 
-test('a transaction that needs a load cannot leave temporary objects', async () => {
+test('a transaction that needs a load leaves its temporary objects to the session', async () => {
   await shell(['--command', 'CREATE TABLE shielded AS SELECT 1 AS a; ANALYZE']);
   const onlyInLoads = 'CREATE TABLE IF NOT EXISTS sqlite_stat1 (tbl, idx, stat)';
-  for (const [sql, error] of [
-    ['CREATE TEMP TABLE shielded (a)', /cannot keep its temporary objects/],
-    ['CREATE TEMP TRIGGER r UPDATE ON shielded BEGIN SELECT 1; END', /cannot keep its temporary/],
-    ['CREATE TEMP TABLE shielded (a); DROP TABLE shielded', /^$/],
-  ] as const) {
+  const hide = 'CREATE TEMP TABLE shielded (a)';
+  for (const sql of [
+    hide,
+    'CREATE TEMP TRIGGER r UPDATE ON shielded BEGIN SELECT RAISE(IGNORE); END',
+    `${hide}; SAVEPOINT s; DROP TABLE shielded; ROLLBACK TO s`,
+    'CREATE TEMP TABLE t (a); ALTER TABLE t RENAME TO shielded; DROP TABLE IF EXISTS t',
+    `${hide}; DROP TABLE shielded`,
+  ]) {
     const script = `BEGIN; ${onlyInLoads}; ${sql}; COMMIT; UPDATE shielded SET a = a + 1;\n`;
-    assert.match((await shell([], script)).stderr, error);
+    assert.equal((await shell([], script)).stderr, '', sql);
   }
   assert.match(await rowsOf('SELECT a FROM shielded'), /^2\s*$/m);
 });

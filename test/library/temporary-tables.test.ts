@@ -47,6 +47,9 @@ const REBUILD = [SAVE, DROP, CREATE, FILL];
 /** Makes the copy larger than any node keeps. */
 const SAVE_LARGE = SAVE.replace('name', 'name, zeroblob(23000000)');
 
+/** Only a load accepts this statement. */
+const AS_LOAD = 'CREATE TABLE IF NOT EXISTS sqlite_stat1 (tbl, idx, stat);';
+
 const ENDED = /this session has ended.*Open a new session.*database restore/;
 
 const STATE = `SELECT group_concat(id || name)
@@ -96,6 +99,46 @@ test('a transaction that no request can hold uses and leaves temporary tables', 
   await assertLikeSqlite(REBUILD);
 });
 
+test('a load uses and leaves temporary tables, and leaves none of its own', async () => {
+  const definition = "'CREATE VIRTUAL TABLE words USING fts5vocab(filler, row)'";
+  const dumped = `INSERT INTO sqlite_master VALUES ('table', 'words', 'words', 0, ${definition});`;
+  const written: unknown[] = [];
+  await using shell = openShell({ isTyped: false, written });
+  await run(shell, [
+    'BEGIN;',
+    SAVE,
+    dumped,
+    DROP,
+    'COMMIT;',
+    'DROP TABLE words;',
+    '.tables temp.%',
+  ]);
+  assert.deepEqual(written, ['temp.keep\n']);
+  await run(shell, ['BEGIN;', AS_LOAD, CREATE, FILL, 'COMMIT;']);
+  await assertLikeSqlite(REBUILD);
+});
+
+test('a load that leaves too large a table is rolled back, unless it ends the script', async () => {
+  await using shell = openShell({ isTyped: false });
+  const script = ['BEGIN;', AS_LOAD, SAVE_LARGE, DROP, 'COMMIT;', CREATE];
+  await assert.rejects(run(shell, script), ENDED);
+  await assertLikeSqlite([]);
+  await run(shell, ['.use main', 'BEGIN;', AS_LOAD, SAVE_LARGE, DROP, CREATE, FILL, 'COMMIT;']);
+  await assertLikeSqlite(REBUILD);
+});
+
+test('.tables, .indexes and .schema show temporary objects as sqlite3 does', async () => {
+  const written: unknown[] = [];
+  await using shell = openShell({ isTyped: false, written });
+  const objects = 'CREATE TEMP TABLE person (a); CREATE UNIQUE INDEX by_a ON person (a);';
+  await run(shell, [objects, '.tables p%', '.indexes person', '.schema temp.person']);
+  assert.deepEqual(written, [
+    'person\ntemp.person\n',
+    'temp.by_a\n',
+    'CREATE TABLE temp.person (a);\nCREATE UNIQUE INDEX temp.by_a ON person (a);\n',
+  ]);
+});
+
 test('a rebuild keeps its rows over one stream, and no other session sees its table', async () => {
   using sockets = new DisposableStack();
   const socket = await socketSession(`ws://${cluster.urls[1]}/dev/main`, sockets);
@@ -133,6 +176,10 @@ test('a change of leader ends a session with temporary objects, and no other', a
       assert.match(String(await type(shell, [sql])), ENDED);
       assert.match(JSON.stringify(await stream([sql])), ENDED);
     }
+    assert.match(String(await type(shell, [`BEGIN; ${AS_LOAD} ${DROP} COMMIT;`])), ENDED);
+    const settings = { level: 'weak', timeoutMs: 60_000, signal: null } as const;
+    const asked = shell.client.run([DROP], { ...settings, stopsWrites: false, transaction: false });
+    await assert.rejects(asked, { code: 'session-ended' });
   }
   assert.deepEqual(await tidy(['SELECT count(*) FROM person']), [{ values: '3' }]);
   assert.deepEqual(await type(shell, ['.use main', ...REBUILD]), []);
@@ -189,15 +236,15 @@ test('the end of a shell discards its tables, which is no loss', async () => {
   await assert.rejects(db.execute('DELETE FROM of_shell'), /in one batch or transaction$/);
 });
 
-function openShell({ isTyped }: { readonly isTyped: boolean }): Shell & AsyncDisposable {
+function openShell(options: { isTyped: boolean; written?: unknown[] }): Shell & AsyncDisposable {
   const client = new Client(portTo({ nodes: [...cluster.urls] }), 'main');
   const session = new Session({
     connection: client,
-    output: new Output(() => undefined),
+    output: new Output((text) => options.written?.push(text)),
     level: 'weak',
     timeoutMs: 60_000,
     format: PLAIN,
-    stopsWrites: isTyped,
+    stopsWrites: options.isTyped,
     describe: null,
     onError: (error) => assert.fail(error),
   });

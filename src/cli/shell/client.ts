@@ -9,7 +9,7 @@ import { SessionPort } from '../../sdk/api/session-port.ts';
 import type { HttpPort } from '../../sdk/remote/http-port.ts';
 import { describeLoss } from '../../sqlite/execute/temporary-schema.ts';
 import type { Statement } from '../../sqlite/request/command.ts';
-import { keptIdOf } from '../../sqlite/request/kept-temporary.ts';
+import { ENDED, keptIdOf, withKeptId } from '../../sqlite/request/kept-temporary.ts';
 import type { ScriptFailure } from '../../sqlite/request/script-part.ts';
 import {
   isQueryOnly,
@@ -17,7 +17,7 @@ import {
   SQLITE_SESSION,
 } from '../../sqlite/request/session-state.ts';
 import { WARNS } from '../load/file.ts';
-import type { Connection, RequestSettings, RunSettings, StatementOutcome } from './connection.ts';
+import type { Connection, LoadSettings, RunSettings, StatementOutcome } from './connection.ts';
 import { roleOf } from './plan.ts';
 
 /** Maximum attempts for a write that is rolled back because the leader was lost. */
@@ -36,6 +36,21 @@ const END_TRANSACTION: Statement = {
 const IN_WAY_OF_LOAD = `SELECT type || ' "' || name || '"' FROM temp.sqlite_schema
   WHERE type = 'trigger' AND tbl_name COLLATE NOCASE IN (SELECT name FROM main.sqlite_schema)
   OR name NOT GLOB 'sqlite_*' AND name COLLATE NOCASE IN (SELECT name FROM main.sqlite_schema)`;
+
+/** Stands for a load among the requests of a session. */
+const LOAD: Statement = { sql: 'LOAD A SCRIPT', positional: [], named: [] };
+
+/**
+ * A node of release 0.8 runs a load outside its session. This makes it fail there, with the text
+ * as an invalid path, before a statement can take a stored table for a temporary one.
+ */
+const NEEDS_TEMPORARY =
+  "SELECT json_extract('0', iif(count(*), '$', " +
+  "'a load with temporary objects needs the upgrade of all nodes')) FROM temp.sqlite_schema;";
+
+const LOAD_LOST_TEMPORARY =
+  'The transaction has committed, but a node of an earlier release has discarded its temporary ' +
+  'objects. So this session has ended. Upgrade all nodes to keep such objects';
 
 /** How long the end of a session may delay the shell. */
 const CLOSE_MS = 1000;
@@ -77,8 +92,7 @@ export class Client implements Connection, AsyncDisposable {
     statements: readonly string[],
     { transaction, stopsWrites, signal, isLast, ...settings }: RunSettings,
   ): Promise<readonly StatementOutcome[]> {
-    // A request in the middle of a rebuild must not commit its DROP if its copy cannot be kept.
-    this.#keeping = isLast === true ? 'if small' : 'or undo';
+    this.#keeping = keepingOf(isLast);
     const bound = statements.map((sql) => ({ sql, positional: [], named: [] }));
     const [isAtomic, isJoined] = [transaction === true, transaction === 'until-error'];
     const steps = isJoined ? [...untilError(bound), END_TRANSACTION] : bound;
@@ -88,7 +102,6 @@ export class Client implements Connection, AsyncDisposable {
       isAtomic,
       signal,
     };
-    if (transaction === 'part') return (await runPart(this.#session, question)).map(toOutcome);
     const roles = statements.map(roleOf);
     if (transaction === 'trial') {
       const mayStayOpen = stopsWrites && roles.includes('write');
@@ -106,31 +119,28 @@ export class Client implements Connection, AsyncDisposable {
     }
   }
 
-  /** A load runs outside the session. Returns the error if that would bypass a safeguard. */
+  /** A file is loaded outside the session. Returns the error if that would bypass a safeguard. */
   async whyNoLoad(): Promise<string | null> {
-    const { state } = this.#session.session;
-    if (isQueryOnly(state)) return 'Cannot load data: send PRAGMA query_only = OFF first';
-    if (this.hasTemporary) {
-      const statements = [{ sql: IN_WAY_OF_LOAD, positional: [], named: [] }];
-      const [outcome] = (await this.#session.query(sqlRequestOf(statements, {}, DEFAULTS)))
-        .outcomes;
-      if (outcome?.kind === 'error') return outcome.message;
-      const object = outcome?.values[0];
-      if (object === undefined) return null;
-      return `Cannot load data: a load does not see the temporary ${String(object)}. Drop it first`;
-    }
-    const lost = state?.temporary?.at(0);
-    return lost === undefined ? null : describeLoss(lost);
+    const refusal = this.#whyNoWrite();
+    if (refusal !== null || !this.hasTemporary) return refusal;
+    const statements = [{ sql: IN_WAY_OF_LOAD, positional: [], named: [] }];
+    const [outcome] = (await this.#session.query(sqlRequestOf(statements, {}, DEFAULTS))).outcomes;
+    if (outcome?.kind === 'error') return outcome.message;
+    const object = outcome?.values[0];
+    if (object === undefined) return null;
+    return `Cannot load data: a load does not see the temporary ${String(object)}. Drop it first`;
   }
 
+  /** Runs in the session only for temporary objects, because it then cannot run on a copy. */
   async load(
     script: Iterable<Uint8Array>,
-    { signal }: RequestSettings,
+    { signal, isLast, leavesTemporary }: LoadSettings,
   ): Promise<ScriptFailure | null> {
-    const error = await this.whyNoLoad();
+    const error = this.#whyNoWrite();
     if (error !== null) return { error };
-    const { foreignKeys, recursiveTriggers, switches } =
-      this.#session.session.state ?? SQLITE_SESSION;
+    const { hasTemporary } = this;
+    const state = this.#session.session.state ?? SQLITE_SESSION;
+    const { foreignKeys, recursiveTriggers, switches } = state;
     const pragmas = [
       ...(foreignKeys === null ? [] : [`foreign_keys = ${foreignKeys}`]),
       ...(recursiveTriggers === null ? [] : [`recursive_triggers = ${recursiveTriggers}`]),
@@ -138,6 +148,7 @@ export class Client implements Connection, AsyncDisposable {
     ];
     function* pieces(): Generator<Uint8Array> {
       yield Buffer.from(`${pragmas.map((pragma) => `PRAGMA ${pragma};`).join('')}BEGIN;`);
+      if (hasTemporary) yield Buffer.from(NEEDS_TEMPORARY);
       yield* script;
       yield Buffer.from('COMMIT;');
     }
@@ -147,12 +158,34 @@ export class Client implements Connection, AsyncDisposable {
       if (!this.#warned.has(kind)) WARNS.onWarning?.(message);
       this.#warned.add(kind);
     };
-    return this.port.tryLoad(Readable.from(pieces()), { onWarning, signal });
+    const send = (session?: SessionState): ReturnType<HttpPort['tryLoad']> =>
+      this.port.tryLoad(Readable.from(pieces()), { onWarning, signal }, session);
+    if (!hasTemporary && !leavesTemporary) return (await send()).failure;
+    const reply = await this.#session.session.ask({
+      statements: [LOAD],
+      mayStayOpen: false,
+      send: async () => {
+        const { failure, state: next } = await send({ ...state, keeping: keepingOf(isLast) });
+        const isLost = failure === null && next === undefined;
+        if (isLost) onWarning(LOAD_LOST_TEMPORARY);
+        const session = isLost ? withKeptId(state, ENDED.gone) : next;
+        return { failure, transaction: null, session };
+      },
+    });
+    return reply.failure;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#closeSession();
     await this.#cluster.close();
+  }
+
+  /** Returns the error for a load that `query_only` or a lost temporary object forbids. */
+  #whyNoWrite(): string | null {
+    const { state } = this.#session.session;
+    if (isQueryOnly(state)) return 'Cannot load data: send PRAGMA query_only = OFF first';
+    const lost = this.hasTemporary ? undefined : state?.temporary?.at(0);
+    return lost === undefined ? null : describeLoss(lost);
   }
 
   /** Begins a session whose temporary objects the leader keeps. */
@@ -179,17 +212,9 @@ export class Client implements Connection, AsyncDisposable {
   }
 }
 
-/** Runs statements of a transaction up to the first error, which rolls it back. */
-async function runPart(port: SessionPort, question: SqlRequest): Promise<readonly Outcome[]> {
-  let isOpen = false;
-  try {
-    const statements = untilError(question.statements);
-    const { outcomes } = await port.execute({ ...question, statements, mayStayOpen: true });
-    isOpen = outcomes.every(({ kind }) => kind !== 'error');
-    return outcomes;
-  } finally {
-    if (!isOpen) port.session.rollBack();
-  }
+/** A request in the middle of a rebuild must not commit its DROP if its copy cannot be kept. */
+function keepingOf(isLast: boolean | undefined): NonNullable<SessionState['keeping']> {
+  return isLast === true ? 'if small' : 'or undo';
 }
 
 /**

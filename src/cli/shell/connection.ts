@@ -34,16 +34,19 @@ export interface RunSettings extends RequestSettings {
   /**
    * Whether to run the statements atomically, stopping at the first error. `until-error` stops
    * there too, but rolls back only a transaction that the statements have begun. `trial` runs
-   * them in a transaction that is always rolled back. `part` begins or continues a
-   * transaction, which stays open until a COMMIT among the statements, or an error.
+   * them in a transaction that is always rolled back.
    */
-  readonly transaction: boolean | 'until-error' | 'trial' | 'part';
+  readonly transaction: boolean | 'until-error' | 'trial';
+}
+
+/** How a script is loaded. */
+export interface LoadSettings extends RequestSettings {
+  /** Whether the script may create temporary objects that it does not drop. */
+  readonly leavesTemporary: boolean;
 }
 
 /** The interface through which the shell sends statements to a database. */
 export interface Connection {
-  /** Whether the session has temporary objects, which a load would not see. Default: false. */
-  readonly hasTemporary?: boolean;
   /**
    * Runs statements as one request, and returns one outcome per statement. In a transaction, the
    * list ends with the first statement that failed.
@@ -53,5 +56,5 @@ export interface Connection {
    */
   run(statements: readonly string[], settings: RunSettings): Promise<readonly StatementOutcome[]>;
   /** Runs a script of any size as one transaction. Returns its error, or null. */
-  load(script: Iterable<Uint8Array>, settings: RequestSettings): Promise<ScriptFailure | null>;
+  load(script: Iterable<Uint8Array>, settings: LoadSettings): Promise<ScriptFailure | null>;
 }

@@ -44,12 +44,13 @@ export class HeldStatements {
   /** The statements, unless `isLoad`. */
   readonly statements: PlacedStatement[] = [];
   count = 0;
-  /** Whether requests could carry the statements, though not all in one. */
-  fitsRequests = true;
   /** The line on which the transaction begins. */
   readonly firstLine: number;
-  /** The temporary objects that the statements create and do not drop, by `keyOf`. */
-  readonly #temporary = new Set<string>();
+  /** The temporary objects that the statements create, by `keyOf`, and those that they drop. */
+  readonly #created = new Set<string>();
+  readonly #dropped = new Set<string>();
+  /** Whether one was renamed, or a DROP of one may have been rolled back. */
+  #isUncertain = false;
   #bytes = 0;
   #file: SpillFile | null = null;
   #fileBytes = 0;
@@ -63,19 +64,19 @@ export class HeldStatements {
     return this.#file !== null;
   }
 
+  /** False only if the statements leave no temporary object. */
   get leavesTemporary(): boolean {
-    return this.#temporary.size > 0;
+    return this.#isUncertain || this.#created.size > this.#dropped.size;
   }
 
   add(statement: PlacedStatement): void {
     this.statements.push(statement);
     this.count++;
-    this.fitsRequests &&= !needsLoad(statement.sql);
     this.#noteTemporary(statement.sql);
     this.#bytes += Buffer.byteLength(statement.sql) + STATEMENT_BYTES;
     if (this.#file === null) {
       const fits = this.count <= STATEMENTS_MAX - OWN_STATEMENTS && this.#bytes <= WORK_BYTES_MAX;
-      if (fits && this.fitsRequests) return;
+      if (fits && !needsLoad(statement.sql)) return;
       this.#file = new SpillFile(join(tmpdir(), `quorlite-${randomUUID()}.sql`));
       this.#file.isPrivate = true;
     }
@@ -101,10 +102,16 @@ export class HeldStatements {
   }
 
   #noteTemporary(sql: string): void {
-    if (!/^(?:CREATE|DROP)\b/i.test(sql)) return;
+    if (!/^(?:CREATE|DROP|ALTER|ROLLBACK)\b/i.test(sql)) return;
     const head = statementHead(tokensIn(sql));
-    if (head.verb === 'create' && head.database === 'temp') this.#temporary.add(keyOf(head));
-    if (head.verb === 'drop' && mayBeTemporary(head)) this.#temporary.delete(keyOf(head));
+    const key = keyOf(head);
+    const isOwn = mayBeTemporary(head) && this.#created.has(key);
+    if (head.verb === 'create' && head.database === 'temp') {
+      this.#created.add(key);
+      this.#dropped.delete(key);
+    } else if (head.verb === 'drop' && isOwn) this.#dropped.add(key);
+    else if (head.verb === 'alter') this.#isUncertain ||= isOwn;
+    else if (head.verb === 'rollback') this.#isUncertain ||= this.#dropped.size > 0;
   }
 
   #save(): void {

@@ -71,6 +71,8 @@ export class ScriptPlan {
   #hasFailed = false;
   /** The requests that are held back, and the size of the script since the first. */
   #joined: { readonly requests: PlainRequest[]; count: number; length: number } | null = null;
+  /** A load that leaves temporary objects waits, because at a script's end they have no limit. */
+  #load: HeldStatements | null = null;
 
   /** The BEGIN statement of the open transaction; null outside a transaction. */
   get begin(): PlacedStatement | null {
@@ -89,6 +91,15 @@ export class ScriptPlan {
    *   after `failTransaction`
    */
   add(statement: PlacedStatement): readonly PlannedRequest[] {
+    const requests = this.#join(statement);
+    const due = this.#takeLoad();
+    const last = requests.at(-1);
+    if (last?.kind !== 'load' || !last.held.leavesTemporary) return [...due, ...requests];
+    this.#load = last.held;
+    return [...due, ...requests.slice(0, -1)];
+  }
+
+  #join(statement: PlacedStatement): readonly PlannedRequest[] {
     const { sql } = statement;
     const begins = this.#joined === null && CREATES_TEMPORARY.test(sql);
     const earlier = begins ? this.#takeBatch() : [];
@@ -130,7 +141,7 @@ export class ScriptPlan {
 
   /** Returns the pending batch as a request, even if it is not full. */
   flush(): readonly PlannedRequest[] {
-    if (this.#joined === null) return this.#takeBatch();
+    if (this.#joined === null) return [...this.#takeLoad(), ...this.#takeBatch()];
     this.#joined.requests.push(...this.#takeBatch());
     return this.#takeJoined();
   }
@@ -139,6 +150,8 @@ export class ScriptPlan {
   discardBatch(): void {
     this.#takeBatch();
     this.#joined = null;
+    this.#load?.discard();
+    this.#load = null;
   }
 
   /** Discards the open transaction. None of its statements have been sent. */
@@ -234,6 +247,12 @@ export class ScriptPlan {
     this.#transaction = new HeldStatements(0);
     this.#levels = NO_LEVELS;
     return held;
+  }
+
+  #takeLoad(): readonly PlannedRequest[] {
+    const held = this.#load;
+    this.#load = null;
+    return held === null ? [] : [{ kind: 'load', held }];
   }
 
   #takeBatch(): readonly PlainRequest[] {

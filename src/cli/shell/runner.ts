@@ -7,13 +7,8 @@ import type { Connection, RequestSettings, RunSettings, StatementOutcome } from 
 import { type Failure, firstFailure } from './first-failure.ts';
 import type { HeldStatements } from './held-statements.ts';
 import { markPlace } from './mark.ts';
-import { partsOf } from './parts.ts';
 import type { PlacedStatement, PlainRequest, PlannedRequest } from './plan.ts';
 import { ScriptError } from './script-error.ts';
-
-const LOAD_LOSES_TEMPORARY =
-  'this transaction must be sent as a load, which cannot keep its temporary objects. ' +
-  'Create them before BEGIN, or drop them before COMMIT';
 
 /** Settings for `Runner`. */
 export interface RunnerSettings {
@@ -131,14 +126,9 @@ export class Runner {
 
   async #runLoad(held: HeldStatements): Promise<void> {
     const { connection, onFailure, settings } = this.#settings;
-    const { count, firstLine, fitsRequests, leavesTemporary } = held;
-    if (fitsRequests && (leavesTemporary || connection.hasTemporary === true))
-      return this.#runInParts(held);
-    if (leavesTemporary) {
-      held.discard();
-      throw new ScriptError(firstLine, LOAD_LOSES_TEMPORARY);
-    }
-    const failure = await connection.load(held.pieces(), settings()).catch((error: unknown) => {
+    const { count, firstLine, leavesTemporary } = held;
+    const loading = connection.load(held.pieces(), { ...settings(), leavesTemporary });
+    const failure = await loading.catch((error: unknown) => {
       const unknown = isOutcomeUnknown(error) ? 'the outcome is unknown: ' : '';
       throw new ScriptError(firstLine, unknown + messageOf(error));
     });
@@ -147,16 +137,6 @@ export class Runner {
       const undone = count > 1 ? `; the transaction from line ${firstLine} was rolled back` : '';
       onFailure(new ScriptError(failure.line ?? firstLine, failure.error + undone));
     }
-  }
-
-  /** Sends a long transaction in several requests, because a load runs outside the session. */
-  async #runInParts(held: HeldStatements): Promise<void> {
-    const begin = { sql: 'BEGIN', line: held.firstLine };
-    for (const part of partsOf(held)) {
-      const failed = firstFailure(await this.#request(part, 'part'), part.length);
-      if (failed !== null) return this.#fail(part[failed.at] ?? begin, failed, begin);
-    }
-    this.statements += held.count;
   }
 
   /** Runs one statement outside a transaction. Reports its error, if any, and does not retry. */
@@ -185,7 +165,7 @@ export class Runner {
         { ...settings(), transaction },
       );
     } catch (error) {
-      throw placed(error, statements, transaction === true || transaction === 'part');
+      throw placed(error, statements, transaction === true);
     }
   }
 

@@ -8,7 +8,7 @@ import { fileBytes } from '../../base/disk/free-space.ts';
 import { WaitingCaller } from '../../base/pure/caller.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Pieces } from '../../base/system/input.ts';
-import { runOnLeader } from '../../database/load/script-parts.ts';
+import { runOnLeader, type ScriptEnd } from '../../database/load/script-parts.ts';
 import { Upload } from '../../database/load/upload.ts';
 import type { Database } from '../../database/requests/database.ts';
 import { noData } from '../../database/requests/no-data.ts';
@@ -16,6 +16,7 @@ import { newMark } from '../../database/state/import.ts';
 import type { WriteCopy } from '../../replication/host/groups/found-on-copy.ts';
 import { NEW_SETTINGS } from '../../sqlite/request/database-settings.ts';
 import type { ScriptOutcome } from '../../sqlite/request/script-part.ts';
+import type { SessionState } from '../../sqlite/request/session-state.ts';
 import { checkName } from '../catalog/names.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
 import { keepMetadata } from '../catalog/volume-rules.ts';
@@ -49,8 +50,9 @@ export async function addToDatabase(
   using load = new Load(management.entered(), name, options);
   if (!(await load.receive(pieces).catch(asFailure)))
     return { script: null, warnings: (await load.replace().catch(asFailure)).warnings };
-  const script = await load.add(management.gateOf(name), options.timeoutMs);
-  return { script, warnings: 'warnings' in script ? script.warnings : [] };
+  const gate = management.gateOf(name);
+  const { outcome: script, state } = await load.add(gate, options.timeoutMs, options.session);
+  return { script, session: state, warnings: 'warnings' in script ? script.warnings : [] };
 }
 
 function asFailure(error: unknown): never {
@@ -113,15 +115,20 @@ class Load implements Disposable {
   }
 
   /** Runs the script on `database`, which is the gate of the name. */
-  async add(database: Database, timeoutMs: number): Promise<ScriptOutcome> {
-    const copied = (await this.#wantsCopy()) ? await this.#addToCopy() : null;
-    if (copied !== null) return copied;
+  async add(database: Database, timeoutMs: number, state?: SessionState): Promise<ScriptEnd> {
+    // Only the leader has the temporary objects of a session.
+    const isCopied = state === undefined && (await this.#wantsCopy());
+    const copied = isCopied ? await this.#addToCopy() : null;
+    if (copied !== null) return { outcome: copied };
     const convertsFts = this.#options.convertsFts === true;
-    const options = { convertsFts, timeoutMs, caller: this.#caller };
-    const outcome = await runOnLeader(database, this.#upload.parts(), options);
-    if (!('error' in outcome) || !outcome.error.endsWith('into smaller requests')) return outcome;
-    const remedy = 'Load it while no client writes and "changes" is off, or split it';
-    return { error: `the script changes too much for one transaction. ${remedy}` };
+    const options = { convertsFts, timeoutMs, caller: this.#caller, state };
+    const end = await runOnLeader(database, this.#upload.parts(), options);
+    const { outcome } = end;
+    if (!('error' in outcome) || !outcome.error.endsWith('into smaller requests')) return end;
+    const how = state === undefined ? 'Load it' : 'Load it without temporary objects,';
+    const remedy = `${how} while no client writes and "changes" is off, or split it`;
+    const error = `the script changes too much for one transaction. ${remedy}`;
+    return { ...end, outcome: { error } };
   }
 
   [Symbol.dispose](): void {

@@ -8,6 +8,7 @@ import type { Database } from '../../database/requests/database.ts';
 import type { NodeReport } from '../../database/requests/report.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
 import type { ScriptOutcome } from '../../sqlite/request/script-part.ts';
+import type { SessionState } from '../../sqlite/request/session-state.ts';
 import type { NodeLogs } from './node-logs.ts';
 
 /** What belongs to the cluster from which this one was separated. Without one, both are empty. */
@@ -172,8 +173,16 @@ export interface DatabaseRegistry {
   add(
     name: string,
     pieces: AsyncIterable<Uint8Array>,
-    options: LoadOptions & { readonly timeoutMs: number },
-  ): Promise<{ readonly script: ScriptOutcome | null; readonly warnings: readonly string[] }>;
+    options: LoadOptions & {
+      readonly timeoutMs: number;
+      /** The session in which a script runs. The result then has its next state. */
+      readonly session?: SessionState | undefined;
+    },
+  ): Promise<{
+    readonly script: ScriptOutcome | null;
+    readonly session?: SessionState | undefined;
+    readonly warnings: readonly string[];
+  }>;
   /** Returns this node's metrics, or null if it is not in a cluster. */
   report(): NodeReport | null;
   /** Returns how far this node's logs go, or null if it is not in a cluster. */

@@ -3,6 +3,7 @@ import { NO_BYTES } from '../../base/pure/bytes.ts';
 import type { WaitingCaller } from '../../base/pure/caller.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { decodeOutcome, type ScriptOutcome, workOfPart } from '../../sqlite/request/script-part.ts';
+import type { SessionState } from '../../sqlite/request/session-state.ts';
 import type { Database } from '../requests/database.ts';
 import { Session } from '../session/session.ts';
 
@@ -30,18 +31,27 @@ export interface ScriptOptions {
   /** The time limit of each part. */
   readonly timeoutMs: number;
   readonly caller: WaitingCaller;
+  /** The client's session, if the script shares its temporary objects. */
+  readonly state?: SessionState | undefined;
+}
+
+/** How a script has ended, and the next state of the session in which it ran. */
+export interface ScriptEnd {
+  readonly outcome: ScriptOutcome;
+  readonly state?: SessionState | undefined;
 }
 
 /** Runs a script as one transaction of `database`. Other writes wait for it. */
 export async function runOnLeader(
   database: Database,
   parts: Iterable<Uint8Array>,
-  { convertsFts, timeoutMs, caller }: ScriptOptions,
-): Promise<ScriptOutcome> {
-  const session = new Session({ abandon: (token) => database.abandon(token) });
+  { convertsFts, timeoutMs, caller, state }: ScriptOptions,
+): Promise<ScriptEnd> {
+  const session = new Session({ state, abandon: (token) => database.abandon(token) });
   const send = async (bytes: Uint8Array, isLast: boolean): Promise<ScriptOutcome | null> => {
     if (caller.isGone) throw new QuorliteError('moved', 'the client cancelled the request');
-    const work = workOfPart({ bytes, isLast, convertsFts }, session.transaction === null);
+    const part = workOfPart({ bytes, isLast, convertsFts }, session.transaction === null);
+    const work = state === undefined ? part : { ...part, session: state };
     const common = { work, timeoutMs, caller, forward: true, mayStayOpen: true };
     const { statements } = work;
     const reply = await session.ask({
@@ -55,10 +65,12 @@ export async function runOnLeader(
   try {
     for (const part of parts) {
       const failure = await send(part, false);
-      if (failure !== null) return failure;
+      if (failure !== null) return { outcome: failure, state: session.state };
     }
     const begun = session.transaction === null ? await send(NO_BYTES, false) : null;
-    return begun ?? (await send(NO_BYTES, true)) ?? { error: 'the script did not end' };
+    const outcome = begun ?? (await send(NO_BYTES, true)) ?? { error: 'the script did not end' };
+    const isIgnored = !('error' in outcome) && outcome.isInSession !== true;
+    return { outcome, state: isIgnored ? undefined : session.state };
   } finally {
     session.rollBack();
   }

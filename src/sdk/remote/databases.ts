@@ -126,11 +126,15 @@ function atOf(separator: '?' | '&', at: At | undefined): string {
 /** Options of `upload`. */
 export interface UploadOptions extends LoadOptions {
   readonly signal?: AbortSignal | null;
+  /** The media type of the file. */
+  readonly type?: string | undefined;
 }
 
 /** The answer to an upload. */
 interface Loaded {
   readonly results?: readonly { readonly error?: string; readonly line?: number }[];
+  /** See `typeOfSession`. */
+  readonly session?: string;
   readonly warnings?: readonly string[];
 }
 
@@ -159,7 +163,8 @@ export async function upload(
   };
   const task = { method: 'POST', target, body: body(), key: randomUUID() } as const;
   const signal = AbortSignal.any([broken.signal, options.signal ?? broken.signal]);
-  const asked = { ...task, signal, ...COPY_LIMITS };
+  const headers = options.type === undefined ? {} : { 'Content-Type': options.type };
+  const asked = { ...task, headers, signal, ...COPY_LIMITS };
   const loaded = JSON.parse((await send(asked)).text || '{}') as Loaded;
   reportWarnings(options, loaded.warnings);
   return loaded;

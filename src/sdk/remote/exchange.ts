@@ -25,7 +25,7 @@ export interface ExchangeRequest {
   /** Path and query string. */
   readonly target: string;
   readonly body: Body;
-  /** Headers other than `Content-Type` and `Content-Length`. */
+  /** A `body` that is text sets its own `Content-Type` and `Content-Length`. */
   readonly headers: Readonly<Record<string, string>>;
   /**
    * Whether to return the body of a successful response as a stream. If so, `timeoutMs` applies

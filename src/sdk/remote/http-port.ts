@@ -8,7 +8,9 @@ import { parsePosition, positionId } from '../../base/pure/stream-position.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import type { ChangesPart } from '../../database/changes/cursor.ts';
 import { readRecords } from '../../database/changes/record.ts';
+import { sessionOfType, typeOfSession } from '../../sqlite/request/load-session.ts';
 import type { ScriptFailure } from '../../sqlite/request/script-part.ts';
+import type { SessionState } from '../../sqlite/request/session-state.ts';
 import type { BackupAnswer, BackupQuestion } from '../api/backup.ts';
 import { type Cluster, type ClusterMember, memberOf } from '../api/cluster.ts';
 import type { NodeOperations } from '../api/databases.ts';
@@ -113,19 +115,23 @@ export class HttpPort implements Port, AsyncDisposable {
    * @throws {QuorliteError} if loading fails. The code is `sql` if a statement in the script fails.
    */
   async load(pieces: AsyncIterable<Uint8Array>, options: UploadOptions = {}): Promise<void> {
-    const failure = await this.tryLoad(pieces, options);
+    const { failure } = await this.tryLoad(pieces, options);
     if (failure === null) return;
     const place = failure.line === undefined ? '' : `line ${failure.line}: `;
     throw new QuorliteError('sql', `Cannot load the script: ${place}${failure.error}`);
   }
 
-  /** Like `load`, but returns the failure of a script. */
+  /** Like `load`, but returns the failure of a script, and the state of a session that ran it. */
   async tryLoad(
     pieces: AsyncIterable<Uint8Array>,
     options: UploadOptions,
-  ): Promise<ScriptFailure | null> {
-    const [result] = (await upload(this.#send, '/db/load', pieces, options)).results ?? [];
-    return result?.error === undefined ? null : { ...result, error: result.error };
+    state?: SessionState,
+  ): Promise<{ failure: ScriptFailure | null; state: SessionState | undefined }> {
+    const type = state && typeOfSession(state);
+    const loaded = await upload(this.#send, '/db/load', pieces, { ...options, type });
+    const [result] = loaded.results ?? [];
+    const failure = result?.error === undefined ? null : { ...result, error: result.error };
+    return { failure, state: sessionOfType(loaded.session ?? '') };
   }
 
   /** Replaces the database with a SQLite file or a dump. */

@@ -1,4 +1,5 @@
 import type { DatabaseRegistry, LoadOptions } from '../../cluster/local/registry.ts';
+import { sessionOfType, typeOfSession } from '../../sqlite/request/load-session.ts';
 import type { ScriptOutcome } from '../../sqlite/request/script-part.ts';
 import {
   type Admitted,
@@ -17,11 +18,16 @@ import type { Answers } from '../http/response.ts';
 export function loadRoutes(databases: DatabaseRegistry, answers: Answers): Routes {
   const load: Handler = async (exchange) => {
     const { name, response, parameters } = exchange;
-    const options = { ...replacingOptionsOf(exchange), timeoutMs: parameters.timeoutMs };
-    const { script, warnings } = await databases.add(name, uploadOf(exchange), options);
+    const options = {
+      ...replacingOptionsOf(exchange),
+      timeoutMs: parameters.timeoutMs,
+      session: sessionOfType(exchange.contentType),
+    };
+    const { script, session, warnings } = await databases.add(name, uploadOf(exchange), options);
     const results = script === null ? [] : [resultOf(script)];
     const more = warnings.length === 0 ? {} : { warnings };
-    answers.json(response, { results, ...more }, parameters.pretty);
+    const next = session && { session: typeOfSession(session) };
+    answers.json(response, { results, ...more, ...next }, parameters.pretty);
   };
   const boot: Handler = async (exchange) => {
     const { name, response, parameters } = exchange;

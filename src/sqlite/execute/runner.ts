@@ -85,7 +85,7 @@ export class Runner {
     this.#script = null;
     const outcome =
       work.isScript === true
-        ? this.#runPart(script ?? new Script(this.#session, limits), work, limits)
+        ? this.#runPart(script ?? new Script(this.#session, limits, work.session), work, limits)
         : new Request(this.#session, work, limits, from).run();
     // Keep the client's temporary tables and PRAGMAs if its work continues on this connection. That
     // is so if a transaction is still open, or if the request will resume here. A request with a

@@ -93,6 +93,12 @@ export class DumpedSchema {
     statements.recheckSchema();
   }
 
+  /** Call it after `finish`, so that no session keeps the table of the collected rows. */
+  dropOwnTable(): void {
+    const { connection, guard } = this.#state;
+    guard.asOwner(() => connection.exec(`DROP TABLE IF EXISTS ${PENDING}`));
+  }
+
   #inserts(): string {
     const rows = textRows(this.#state.connection, `SELECT type, name, sql FROM ${PENDING}`);
     return rows.map((row) => this.#insertOf(row)).join(' ');

@@ -11,7 +11,12 @@ import { describeFailure } from '../execute/failure.ts';
 import type { Compiled } from '../execute/statements.ts';
 import type { ConnectionWork, Limits } from '../execute/work.ts';
 import type { ScriptOutcome, ScriptPart } from '../request/script-part.ts';
-import { DEFER_KEYS, NO_CHANGES, SQLITE_SESSION } from '../request/session-state.ts';
+import {
+  DEFER_KEYS,
+  NO_CHANGES,
+  type SessionState,
+  SQLITE_SESSION,
+} from '../request/session-state.ts';
 import { createRowsWriter } from '../result/create-writer.ts';
 import { formatToNumber, PLAIN_FORMAT } from '../result/format.ts';
 import { type Control, type Levels, levelsAfter, NO_LEVELS } from '../text/control.ts';
@@ -48,6 +53,7 @@ export class Script {
   readonly #reader = new ScriptReader();
   readonly #writer = createRowsWriter(FORMAT);
   readonly #schema: DumpedSchema;
+  readonly #isInSession: boolean;
   #limits: Limits;
   #executor: Executor;
   /** The line at which the script's open transaction began, or 0. */
@@ -62,12 +68,14 @@ export class Script {
   #convertsFts = false;
   #hasChangedSchema = false;
 
-  constructor(state: ConnectionState, limits: Limits) {
+  /** A `session` shares its temporary objects with the script. */
+  constructor(state: ConnectionState, limits: Limits, session?: SessionState) {
     this.#state = state;
+    this.#isInSession = session !== undefined;
     this.#schema = new DumpedSchema(state);
     this.#limits = limits;
     this.#executor = new Executor(state, WORK, limits, this.#writer);
-    state.adopt(SQLITE_SESSION, { isWrite: true, isMain: false, isRepeatable: false });
+    state.adopt(session ?? SQLITE_SESSION, { isWrite: true, isMain: false, isRepeatable: false });
     state.begin();
     // A script may insert child rows before their parents.
     state.setForRequest(DEFER_KEYS, true);
@@ -226,6 +234,7 @@ export class Script {
       throw new ScriptError(this.#violatedAt, 'FOREIGN KEY constraint failed');
     try {
       this.#schema.finish();
+      if (this.#isInSession) this.#schema.dropOwnTable();
       const schema = convertsFts ? guard.asOwner(() => schemaRows(connection)) : [];
       for (const sql of ftsConversion(schema)) this.#execute(sql);
       const isNew = this.#hasChangedSchema || this.#schema.hasDefined || convertsFts;
@@ -238,7 +247,8 @@ export class Script {
         warnings.push(`Line ${this.#rawAt} is the first that is not UTF-8. Its bytes were kept`);
       this.#state.commit(this.#limits);
       const { lastInsertRowid, changes } = this.#lastChange;
-      return { lastInsertRowid: String(lastInsertRowid), rowsAffected: changes, warnings };
+      const done = { lastInsertRowid: String(lastInsertRowid), rowsAffected: changes, warnings };
+      return this.#isInSession ? { ...done, isInSession: true } : done;
     } catch (error) {
       throw new ScriptError(0, describeFailure(error, this.#state, null).message);
     }

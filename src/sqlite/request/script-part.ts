@@ -32,6 +32,8 @@ export type ScriptOutcome =
       readonly lastInsertRowid: string;
       readonly rowsAffected: number;
       readonly warnings: readonly string[];
+      /** Set if it ran in the session of its request, which a leader of release 0.8 ignores. */
+      readonly isInSession?: true;
     };
 
 const FORMAT = formatToNumber({ ...PLAIN_FORMAT, protocol: 'typed' });
