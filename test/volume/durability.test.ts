@@ -43,6 +43,29 @@ test('each sync that the kernel passes on waits for all earlier commits', async 
   assert.match(await order(machines, 'status'), /^Durability: +fsync$/m);
 });
 
+test('run follows the stored durability, unless it has the option', async () => {
+  await using machines = await Machines.make(1);
+  const waits = async (): Promise<number> => Number(await python(machines, 'data', 'changes'));
+  const restartWith = async (flags: readonly string[]): Promise<void> => {
+    await machines.kill(0);
+    machines.start(0, [...VOLUME, ...flags], IDLE);
+    await nextStart(machines);
+  };
+  machines.start(0, VOLUME, IDLE);
+  await nextStart(machines);
+  assert.match(await order(machines, 'set data --durability fsync'), /has --durability or --gate/);
+  await assert.rejects(order(machines, 'set data --cache tmp'), /options of "quorlite run"/);
+  await order(machines, 'fork data copy');
+  assert.match(await order(machines, 'list'), /^copy .* fsync/m);
+
+  await restartWith(['--durability=strict']);
+  assert.equal(await waits(), 200);
+  await restartWith([]);
+  assert.ok((await waits()) < 10);
+  await order(machines, 'set data --durability strict');
+  assert.equal(await waits(), 200);
+});
+
 test('the setting is refused until the last node of 0.7 is upgraded', async () => {
   await using machines = await Machines.make(2);
   machines.scripts[1] = `${await checkout(releaseOf('0.7').commit)}/dist/cli/main.js`;

@@ -8,6 +8,7 @@ import { commitUnannounced, insertOf, TABLE } from '../../volume/sqlite-program.
 import { append, type Program } from '../blobs/programs.ts';
 import type { BlobScene } from '../blobs/scene.ts';
 import { intercept } from '../intercept.ts';
+import { VOLUME } from '../volume/folders.ts';
 
 /** With this delay, all changes of a program are in the queue together. */
 const BACKLOG_MS = 100;
@@ -50,6 +51,33 @@ export async function becomeStrict(scene: BlobScene): Promise<void> {
   must(idle, () => 'The copy is busy').onStrict();
   await scene.run(append('log', 100), append('log', 100));
   await scene.reread();
+}
+
+/** The durability that a volume of `run` stores outlasts its holder, and ends with `strict`. */
+export async function storeDurability(scene: BlobScene): Promise<void> {
+  const set = async (durability: 'strict' | 'fsync'): Promise<void> =>
+    scene.insist(await scene.passive(), `set ${durability}`, async ({ node }) =>
+      (await node.application.share()).volumes.management.set(VOLUME, { durability }),
+    );
+  /** Only with `fsync` does a close return while nothing is sent. */
+  const expectMount = async (expected: 'strict' | 'fsync'): Promise<void> => {
+    const { machine, store } = (await scene.copy()).parts;
+    await machine.ask(async () => void store.pause(2000));
+    const startedMs = scene.world.now;
+    await scene.run(append('log', 100));
+    const found = scene.world.now - startedMs < 1000 ? 'fsync' : 'strict';
+    if (found !== expected) scene.world.violate('volume', `calls wait as with ${found}`);
+    await scene.pause(3000);
+  };
+  await set('fsync');
+  await expectMount('strict');
+  await scene.inject('kill', await scene.active(), 10_000);
+  await expectMount('fsync');
+  await set('strict');
+  await scene.pause(2000);
+  await expectMount('strict');
+  await scene.reread();
+  await expectMount('strict');
 }
 
 /** A sync stages the pages of a large commit, and SQLite writes one more without another sync. */

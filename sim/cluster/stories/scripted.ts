@@ -78,6 +78,7 @@ import {
   cutBacklog,
   endAfterCommit,
   growAndShrink,
+  storeDurability,
   takeBackCut,
   writeAfterStaging,
 } from '../scripted/volume-commits.ts';
@@ -160,6 +161,7 @@ export const SCRIPTED_STORIES: readonly Story[] = [
     hasLargeCommits: true,
   }),
   storyOf('script/grow-and-shrink', growAndShrink, { roles: ['voter'], durability: 'fsync' }),
+  storyOf('script/stored-durability', storeDurability, { roles: voters(3) }),
   storyOf('script/cut-taken-back', takeBackCut, { roles: ['voter'] }),
   storyOf('script/end-after-commit', endAfterCommit, { roles: ['voter'] }),
   storyOf('script/read-own-write', readOwnWrite, { roles: ['voter'], durability: 'fsync' }),

@@ -39,14 +39,16 @@ export class VolumeInstance implements ApplicationInstance {
   readonly mount: GatedMount | null;
   /** Its programs, once they have stopped working by themselves. */
   idle: Programs | null = null;
+  readonly #durability: VolumeStore['runDurability'];
   #callsLeft = Infinity;
   #programs: Programs | null = null;
 
   constructor(parts: VolumeInstanceParts) {
     const { store } = parts;
-    const { proxy, durability } = parts.world.plan;
+    const { proxy, durability = store.runDurability } = parts.world.plan;
     this.parts = parts;
-    this.mount = proxy || durability ? new GatedMount(parts) : null;
+    this.#durability = durability;
+    this.mount = proxy || durability === 'fsync' ? new GatedMount(parts) : null;
     this.exited = new Promise((resolve) => {
       if (store.ended.aborted) resolve(null);
       store.ended.addEventListener('abort', () => resolve(null));
@@ -69,7 +71,7 @@ export class VolumeInstance implements ApplicationInstance {
   async drain(): Promise<void> {
     if (this.mount !== null) await this.mount.gate();
     await this.parts.store.settled();
-    if (this.parts.world.plan.durability) await this.#programs?.onDrained();
+    if (this.#durability === 'fsync') await this.#programs?.onDrained();
   }
 
   stop(graceMs: number): void {
@@ -82,14 +84,14 @@ export class VolumeInstance implements ApplicationInstance {
 
   async #work(): Promise<void> {
     const { world, node, machine, store, draw, tenure } = this.parts;
+    const rule = world.plan.proxy === 'gate' ? 'gate' : this.#durability;
+    const waits: WaitSource = { rule, mode: () => store.waits.mode };
+    store.waits.start(rule);
     const usual = await store.start();
     const given = {
       ...usual,
       limits: { ...usual.limits, ...(world.plan.hasLargeCommits && LARGE_LIMITS) },
     };
-    const rule = world.plan.proxy === 'gate' ? 'gate' : (world.plan.durability ?? 'strict');
-    const waits: WaitSource = { rule, mode: () => store.waits.mode };
-    store.waits.start(rule);
     const start = draw.percent(15)
       ? { ...given, limits: { ...given.limits, commitPages: 12 } }
       : given;

@@ -8,7 +8,8 @@ import { Scope } from '../../base/system/scope.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import type { Tenure } from '../../cluster/control/tenure.ts';
 import type { Command, Invocation } from '../../process/command.ts';
-import { type MountPlan, returnsEarly } from '../../volume/fuse/channel.ts';
+import type { SettingValues } from '../../sqlite/request/volume-settings.ts';
+import { type MountedVolume, type MountPlan, returnsEarly } from '../../volume/fuse/channel.ts';
 import type { FolderWatch } from '../../volume/mount/folder-watch.ts';
 import { LocalFiles } from '../../volume/mount/local/local-files.ts';
 import type { MountSetup } from '../../volume/mount/mount-setup.ts';
@@ -32,6 +33,8 @@ import type { SqliteWatcher } from './sqlite-watcher.ts';
 /** On which volumes a command is started. */
 export interface VolumeLaunch {
   readonly plan: MountPlan & MountSetup;
+  /** The option `--durability`. Without it, each volume has the durability that it stores. */
+  readonly durability: SettingValues['durability'] | null;
   readonly instances: Instances;
   readonly volumes: Volumes;
   readonly folders: FolderWatch;
@@ -91,7 +94,7 @@ export class VolumeLauncher implements AsyncDisposable {
     });
     this.#stores = stores;
     try {
-      const plan = { ...this.#launch.plan, mark: instances.nextMark() };
+      const plan = { ...this.#plan, mark: instances.nextMark() };
       const options = { plan, stores, localFiles: this.#localFiles, signal, ports: this.#scope };
       this.#mount = await folders.mounting(() => TenureMount.open(options));
     } catch (error) {
@@ -101,7 +104,8 @@ export class VolumeLauncher implements AsyncDisposable {
   }
 
   async start(invocation: Invocation, profile: Profile | null): Promise<ApplicationInstance> {
-    const { plan, instances, watcher, signal } = this.#launch;
+    const { instances, watcher, signal } = this.#launch;
+    const plan = this.#plan;
     const mount = must(this.#mount, () => 'The volumes are not mounted');
     if (mount.ended.aborted) return { exited: Promise.resolve(null), stop: () => {} };
     const startedMs = Date.now();
@@ -133,6 +137,18 @@ export class VolumeLauncher implements AsyncDisposable {
     } finally {
       this.#scope.stop();
     }
+  }
+
+  /** The plan of the latest tenure. */
+  get #plan(): VolumeLaunch['plan'] {
+    const { plan, durability: option } = this.#launch;
+    const volumes = plan.volumes.map((volume): MountedVolume => {
+      const found = this.#stores.find(({ name }) => name === volume.name);
+      const store = must(found, () => `The volume ${volume.name} is not open`);
+      const durability = option ?? store.runDurability;
+      return { ...volume, settings: { ...volume.settings, durability } };
+    });
+    return { ...plan, volumes };
   }
 
   /** Resolves with the command's exit code, or with null if it must only start again. */

@@ -65,6 +65,7 @@ export async function runOnVolumes(
     const plan = { volumes: given, ...setup, ...callRulesOf(options) };
     await using launcher = new VolumeLauncher({
       plan,
+      durability: options.durability,
       instances,
       volumes,
       folders,

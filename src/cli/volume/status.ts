@@ -85,10 +85,12 @@ function commandBlocks({ commands = [] }: VolumeStatus): string[][] {
   return [columnLines([['NODE', 'COMMAND', 'VERSION', 'PROBLEM'], ...rows])];
 }
 
-function durabilityRows({ durability, mount }: VolumeStatus): string[][] {
+function durabilityRows({ kind, durability, mount }: VolumeStatus): string[][] {
   if (mount?.durability === 'gate') return [['Durability:', 'only answers wait (--gate)']];
   if (durability !== 'fsync') return [];
-  return [['Durability:', mount?.durability === 'strict' ? 'fsync from the next mount' : 'fsync']];
+  if (mount?.durability !== 'strict') return [['Durability:', 'fsync']];
+  const unless = kind === 'application' ? ', unless "run" has --durability strict' : '';
+  return [['Durability:', `fsync from the next mount${unless}`]];
 }
 
 function limitRows({ sizeBytes, maxBytes }: VolumeStatus): string[][] {

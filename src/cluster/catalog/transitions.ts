@@ -95,7 +95,8 @@ function isFree(name: string, phases = "'planned', 'decided'"): string {
  * The settings of the database `id`, for a copy. Only a successor keeps the sinks and the volume.
  */
 function settingsLike(id: string, isSuccessor: boolean): string {
-  const ofVolume = "'$.volume', '$.localUsers', '$.attached', '$.volumeMaxBytes'";
+  const ofVolume =
+    "'$.volume', '$.localUsers', '$.attached', '$.volumeMaxBytes', '$.volumeDurability'";
   const ofOriginal = isSuccessor ? '' : `, '$.sinks', ${ofVolume}`;
   const left = `'$.chain.restartEpoch', '$.volumeLoad'${ofOriginal}`;
   // A sink without a position gets one in the old database, and so reports what it has missed.

@@ -57,6 +57,7 @@ export function passVolume(volume: string, mode: VolumeMode): Change[] {
   const isAllowed = `${isAttached('?1')} = ${mode === 'run'} AND ${hasNoHolder('?1')}
     AND EXISTS (SELECT 1 FROM databases WHERE name = '${metadataDatabaseOf('')}' || ?1)
     AND (SELECT stopped OR node IS NULL FROM active_copy, application_orders)`;
+  const patch = { attached: mode === 'run' ? null : {}, volumeDurability: null };
   const mark = `UPDATE databases SET settings = json_patch(settings, ?2)
     WHERE settings ->> 'volume' = ?1 AND changes() = 1 RETURNING id`;
   return [
@@ -64,7 +65,7 @@ export function passVolume(volume: string, mode: VolumeMode): Change[] {
     // A stopped application keeps its volumes open.
     [`UPDATE active_copy SET node = NULL WHERE ${isAllowed}`, volume],
     ...beginTenure({ subject: volume, node: null, condition: [isAllowed] }),
-    [mark, volume, JSON.stringify({ attached: mode === 'run' ? null : {} })],
+    [mark, volume, JSON.stringify(patch)],
   ];
 }
 

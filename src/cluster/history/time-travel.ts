@@ -422,6 +422,7 @@ function settingsOfFork(model: DatabaseRecord): ReturnType<typeof settingsAnew> 
     localUsers: _local,
     attached: _attached,
     volumeMaxBytes: _limit,
+    volumeDurability: _durability,
     ...copied
   } = settingsAnew(model);
   return copied;

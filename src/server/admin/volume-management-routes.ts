@@ -8,12 +8,17 @@ import { cancelled } from '../../cluster/control/staging.ts';
 import { isCount } from '../../sqlite/request/volume-setting-types.ts';
 import { parseVolumeSettings } from '../../sqlite/request/volume-settings.ts';
 import type { VolumeOutcome } from '../../volume/service/manage/creation.ts';
+import { DECIDED_BY_RUN, isStoredUnderRun } from '../../volume/service/manage/settings.ts';
 import { UPLOAD_VERSION, UploadReader } from '../../volume/service/manage/upload.ts';
 import type { Volumes } from '../../volume/service/volumes.ts';
 import { type ContentSize, NO_CONTENT } from '../../volume/tables/content-size.ts';
 import { parseObject } from '../http/body-json.ts';
 import { type Admitted, bodyOf, type Handler, uploadOf } from '../http/exchange.ts';
 import type { Answers } from '../http/response.ts';
+
+const OPTION_WINS =
+  'The setting has no effect on a node whose "quorlite run" has --durability or --gate, or is of ' +
+  'release 0.8. "quorlite volume status" shows what is in force';
 
 type Managed = Pick<Volumes, 'management' | 'attachments'>;
 
@@ -92,15 +97,15 @@ async function set({
   const settings = parseVolumeSettings(rest);
   if (mode !== null && mode !== 'attach' && mode !== 'run')
     throw malformed('"mode" must be "attach" or "run"');
-  if (mode === 'run' && Object.keys(settings).some((field) => field !== 'maxBytes'))
-    throw malformed('the options of "quorlite run" decide all settings except the size limit');
+  if (mode === 'run' && !isStoredUnderRun(settings)) throw malformed(DECIDED_BY_RUN);
   if (claim !== undefined && claim !== null)
     throw malformed('"claim" can only be null, because claims come from Kubernetes');
   if (claim === null) await management.set(volume, { claim });
   else await management.checkClaim(volume, mode === 'run' ? mode : Object.keys(settings));
   if (mode !== null) await attachments.pass(volume, mode);
   await management.set(volume, settings);
-  return { warnings: [] };
+  const isOfRun = management.list().some((one) => one.volume === volume && one.kind !== 'attached');
+  return { warnings: isOfRun && settings.durability !== undefined ? [OPTION_WINS] : [] };
 }
 
 async function drop({ management, volume, fields }: VolumeCall): Promise<VolumeOutcome> {

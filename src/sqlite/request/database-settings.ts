@@ -83,6 +83,11 @@ export interface DatabaseSettings {
   readonly attached?: AttachedSettings;
   /** For `quorlite-volume-NAME`: the limit on the size of all files. `volume set` changes it. */
   readonly volumeMaxBytes?: number;
+  /**
+   * For `quorlite-volume-NAME` without `attached`: the durability on each node whose `run` has no
+   * `--durability`. Release 0.8 ignores it, and so is strict there. `volume set` changes it.
+   */
+  readonly volumeDurability?: 'fsync';
 }
 
 type StoredValues = {
@@ -198,6 +203,7 @@ const RANGES: Readonly<
       | 'localUsers'
       | 'attached'
       | 'volumeMaxBytes'
+      | 'volumeDurability'
     >,
     readonly [number, number]
   >

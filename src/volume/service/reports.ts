@@ -197,7 +197,7 @@ export class VolumeReports {
     const known = { ...entry, commands, limits, room, historyFrom, excludedFiles };
     if (activity !== null) {
       const { usage, ...mount } = activity;
-      // `run` stores no setting, and a holder that is cut off may not know the latest one.
+      // An option of `run` outranks the setting, which a holder that is cut off may not know.
       const durability = mount.durability === 'fsync' ? 'fsync' : entry.durability;
       return {
         ...known,

@@ -40,7 +40,15 @@ import {
   type VolumeInventory,
 } from './listing.ts';
 import { awaitSettingsFormat } from './settings-format.ts';
-import { mayHaveData, storedPatchOf, type VolumeSettings, volumeSettingsOf } from './settings.ts';
+import {
+  DECIDED_BY_RUN,
+  isStoredUnderRun,
+  mayHaveData,
+  runPatchOf,
+  storedPatchOf,
+  type VolumeSettings,
+  volumeSettingsOf,
+} from './settings.ts';
 import { findUnchangedFork } from './unchanged-fork.ts';
 
 /** The parts of a node that manage volumes. */
@@ -195,19 +203,17 @@ export class VolumeManagement {
   /** The table of settings says when each change takes effect. */
   set(volume: string, change: Partial<VolumeSettings>, seen?: SeenVolume): Promise<void> {
     const { agent, table } = this.#parts;
-    const needsAttached = Object.keys(change).some((name) => name !== 'maxBytes');
     return this.#attempt('change', volume, async () => {
       await this.#parts.node.writeBarrier.pass(STEP_MS);
       await awaitSettingsFormat(this.#parts, change);
       for (;;) {
         const folder = await this.#folderOf(volume);
         checkUnchanged(folder, seen);
-        if (needsAttached && folder.settings.attached === undefined)
-          throw new QuorliteError(
-            'invalid-request',
-            'the options of "quorlite run" decide all its settings except the size limit',
-          );
-        const patch = storedPatchOf(volumeSettingsOf(folder.settings), change);
+        const isAttached = folder.settings.attached !== undefined;
+        if (!isAttached && !isStoredUnderRun(change))
+          throw new QuorliteError('invalid-request', DECIDED_BY_RUN);
+        const former = volumeSettingsOf(folder.settings);
+        const patch = isAttached ? storedPatchOf(former, change) : runPatchOf(change);
         const { rows } = await table.change(configure(folder, patch, false), STEP_MS);
         if (rows.length > 0) return await agent.tryCatchUp(STEP_MS);
       }

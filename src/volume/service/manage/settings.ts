@@ -23,6 +23,10 @@ export interface VolumeSettings extends SettingValues {
   readonly claim?: StoredClaim | null;
 }
 
+/** Why a volume of `quorlite run` refuses a setting. */
+export const DECIDED_BY_RUN =
+  'the options of "quorlite run" decide all settings except the size limit and the durability';
+
 /** The databases of an attached volume begin with its name, and the cluster's own with this. */
 export const RESERVED_PREFIX = 'quorlite-';
 
@@ -41,8 +45,10 @@ export function checkVolumeName(name: string): void {
 export function volumeSettingsOf({
   attached,
   volumeMaxBytes,
+  volumeDurability,
 }: Partial<DatabaseSettings>): VolumeSettings {
-  const stored = completeSettings({ ...attached, maxBytes: volumeMaxBytes ?? null });
+  const ofMode = attached ?? { durability: volumeDurability ?? null };
+  const stored = completeSettings({ ...ofMode, maxBytes: volumeMaxBytes ?? null });
   return {
     ...stored,
     exclude: stored.exclude.filter((pattern) => !stored.cache.includes(pattern)),
@@ -73,6 +79,19 @@ export function storedFormOf(
 /** Returns the merge patch for a change. It leaves alone what this release does not know. */
 export function storedPatchOf(former: VolumeSettings, change: Partial<VolumeSettings>): object {
   return patchBetween(storedFormOf(former), storedFormOf(changeSettings(former, change)));
+}
+
+/** Whether a volume of `quorlite run` can store all of a change. */
+export function isStoredUnderRun(change: Partial<VolumeSettings>): boolean {
+  return Object.keys(change).every((name) => name === 'maxBytes' || name === 'durability');
+}
+
+/** Like `storedPatchOf`, for a volume of `quorlite run`, which must not get `attached`. */
+export function runPatchOf({ maxBytes, durability }: Partial<VolumeSettings>): object {
+  return {
+    ...(maxBytes !== undefined && { volumeMaxBytes: maxBytes }),
+    ...(durability !== undefined && { volumeDurability: durability === 'fsync' ? 'fsync' : null }),
+  };
 }
 
 /** Whether a volume may have a user's writes. The drop of any other volume has no undo. */
