@@ -1,5 +1,5 @@
 // Tier: long
-// Guards data: all nodes stop at once.
+// Guards data: all nodes stop, at once or in turn.
 
 import assert from 'node:assert/strict';
 
@@ -37,6 +37,40 @@ test('nodes that all get SIGTERM keep the last changes, also without the standby
   await cluster.ready(active, WITNESS);
   await stopAndStart(cluster);
   await nextStart(cluster, 60);
+});
+
+/** Commits without a sync, and prints the number of rows after each commit. */
+const WRITER = `
+import sqlite3, time
+db = sqlite3.connect('data/app.db', isolation_level=None)
+db.executescript('PRAGMA journal_mode = WAL; PRAGMA synchronous = OFF')
+db.execute('CREATE TABLE IF NOT EXISTS t (v)')
+print('found', db.execute('SELECT count(*) FROM t').fetchone()[0], flush=True)
+while True:
+    print('wrote', db.execute('INSERT INTO t VALUES (1)').lastrowid, flush=True)
+    time.sleep(0.05)`;
+
+test('a holder loses no commit that has returned when the other nodes stop first', async () => {
+  const network = new Network(3);
+  const words = ['--durability=fsync', '--cut-off=3s', '--', 'python3', '-c', WRITER];
+  await using cluster = await FaultCluster.start((directory) => specsIn(network, directory, words));
+  const active = await nextStart(cluster, 0);
+  const numbers = (at: number, word: 'found' | 'wrote'): number[] =>
+    [...cluster.output(at).matchAll(/^(found|wrote) (\d+)/gm)]
+      .filter((match) => match[1] === word)
+      .map((match) => Number(match[2]));
+  await until('commits', () => numbers(active, 'wrote').length > 5 || null, WAIT_MS);
+  await cluster.ready(0, 1, WITNESS);
+  for (const at of [1 - active, WITNESS]) await cluster.nodes[at]?.stop(WAIT_MS);
+  const isKilled = (): boolean => cluster.output(active).includes('The application was killed');
+  await until('the cut-off', () => isKilled() || null, WAIT_MS);
+  const returned = Math.max(...numbers(active, 'wrote'));
+  await cluster.kill(active);
+  cluster.lines.length = 0;
+  await cluster.restart(0, 1, WITNESS);
+  const find = (): number | null => [0, 1].flatMap((at) => numbers(at, 'found'))[0] ?? null;
+  const found = await until('the application', find, WAIT_MS);
+  assert.ok(found >= returned, `${returned} commits have returned, and ${found} are left`);
 });
 
 async function stopAndStart(cluster: FaultCluster): Promise<void> {

@@ -56,6 +56,7 @@ import {
   moveWhileStopped,
   probeWithoutMajority,
 } from '../scripted/lifecycle.ts';
+import { stopStandbys } from '../scripted/orderly-stops.ts';
 import {
   createPlannedName,
   recoverAhead,
@@ -154,6 +155,7 @@ export const SCRIPTED_STORIES: readonly Story[] = [
   scripted('script/twin-replica', { roles: ['voter'] }, syncWithTwin),
   storyOf('script/late-ctime', confirmAfterWrite, { roles: voters(3) }),
   storyOf('script/cut-off-fsync', cutOffWithFsync, { roles: voters(3), durability: 'fsync' }),
+  storyOf('script/stop-standbys', stopStandbys, { roles: voters(3), durability: 'fsync' }),
   storyOf('script/cut-backlog', cutBacklog, { roles: ['voter'], durability: 'fsync' }),
   storyOf('script/become-strict', becomeStrict, { roles: ['voter'], durability: 'fsync' }),
   storyOf('script/write-after-staging', writeAfterStaging, {

@@ -223,12 +223,24 @@ export class Application {
 }
 
 function jointStopOf({ agent, node, scope }: ClusterParts, volumes: Volumes): JointStop {
-  const peers = new Peers<null>(node, TOPIC.jointStop, () => jointStop.answer());
+  const peers = new Peers<null>(node, TOPIC.jointStop, (_question, _signal, from) =>
+    jointStop.answer(from),
+  );
+  // One of these takes over the volumes of a holder that stops.
+  const standbys = (): NodeId[] =>
+    node.members
+      .filter(({ role, incarnation }) => role !== 'witness' && node.isConnected(incarnation))
+      .map(({ id }) => id);
   const jointStop: JointStop = new JointStop({
     scope,
-    holders: () => [...tenuresByHolder(agent.catalog).keys()].filter((id) => id !== node.id),
+    holders: () => {
+      const successors = agent.catalog.volumes.size > 0 ? standbys() : [];
+      const all = new Set([...tenuresByHolder(agent.catalog).keys(), ...successors]);
+      return [...all].filter((id) => id !== node.id);
+    },
     ask: (holder, patience) => peers.ask(holder, null, patience),
     mayHaveUnsynced: () => volumes.mayHaveUnsynced,
+    drain: (stopping) => volumes.departures.drain(stopping),
   });
   return jointStop;
 }

@@ -12,9 +12,15 @@ import { JointStop, type JointStopParts } from './joint-stop.ts';
 function makeNodes(changes: Partial<JointStopParts> = {}) {
   const clock = new ManualClock();
   const scope = new Scope({ clock, logger: silentLogger });
-  const parts = { scope, holders: () => ['other'], mayHaveUnsynced: () => true, ...changes };
-  const holder: JointStop = new JointStop({ ask: () => standby.answer(), ...parts });
-  const standby: JointStop = new JointStop({ ask: () => holder.answer(), ...parts });
+  const parts = {
+    scope,
+    holders: () => ['other'],
+    mayHaveUnsynced: () => true,
+    drain: () => Promise.resolve(),
+    ...changes,
+  };
+  const holder: JointStop = new JointStop({ ask: () => standby.answer('holder'), ...parts });
+  const standby: JointStop = new JointStop({ ask: () => holder.answer('standby'), ...parts });
   const stopped: JointStop[] = [];
   const end = (node: JointStop) => void node.awaitHolders().then(() => stopped.push(node));
   const pass = async (ms: number) => {
@@ -52,6 +58,19 @@ test('JointStop gives a holder that goes on a second with fsync, and none withou
     const { standby, stopped, end, pass } = makeNodes({ mayHaveUnsynced: () => isFsync });
     end(standby);
     await pass(isFsync ? 1000 : 0);
+    assert.equal(stopped.length, 1);
+  }
+});
+
+test('JointStop waits for the drain of a holder that goes on, but at most 20 s', async () => {
+  for (const isDrained of [true, false]) {
+    const drained = Promise.withResolvers<void>();
+    const { standby, stopped, end, pass } = makeNodes({ drain: () => drained.promise });
+    end(standby);
+    await pass(10_000);
+    assert.equal(stopped.length, 0);
+    if (isDrained) drained.resolve();
+    await pass(isDrained ? 1000 : 10_000);
     assert.equal(stopped.length, 1);
   }
 });

@@ -2,6 +2,7 @@
  * Orders the ends of nodes that are told to stop together. A holder needs a majority for the last
  * changes of its programs, so each node stays until the holders that are stopping too have ended
  * theirs. A node waits only after its own programs have ended, so no two wait for each other.
+ * A holder that goes on first stores its unsynced changes, because the stop may end its majority.
  */
 
 import type { NodeId } from '../../base/pure/ids.ts';
@@ -13,12 +14,14 @@ import type { Patience } from './peers.ts';
 /** The dependencies of a `JointStop`. */
 export interface JointStopParts {
   readonly scope: Scope;
-  /** Returns the other nodes that have a tenure. */
+  /** Returns the other nodes that have a tenure, or may begin one during this stop. */
   readonly holders: () => readonly NodeId[];
   /** Resolves with the `answer` of another node. A node of 0.7 refuses. */
   readonly ask: (holder: NodeId, patience: Patience) => Promise<Uint8Array>;
   /** Whether this node has mounted a volume with `fsync`. */
   readonly mayHaveUnsynced: () => boolean;
+  /** Resolves when this node's volumes would lose nothing without `stopping`. Never rejects. */
+  readonly drain: (stopping: NodeId) => Promise<void>;
 }
 
 /** How long a holder holds its answer. Its own signal may come that much later than the asker's. */
@@ -60,11 +63,14 @@ export class JointStop {
   }
 
   /** Tells a stopping node whether this one still needs it. */
-  async answer(): Promise<Uint8Array> {
-    const { mayHaveUnsynced, scope } = this.#parts;
+  async answer(stopping: NodeId): Promise<Uint8Array> {
+    const { drain, mayHaveUnsynced, scope } = this.#parts;
     if (this.#programs === 'ending') await within(scope.clock, HOLD_MS, this.#ended.promise);
     else if (mayHaveUnsynced()) await within(scope.clock, HOLD_MS, this.#signalled.promise);
-    return Uint8Array.of(this.#programs === 'ending' ? NEEDS_MAJORITY : 0);
+    if (this.#programs === 'ending') return Uint8Array.of(NEEDS_MAJORITY);
+    const drained = drain(stopping).then(() => true);
+    const isDrained = (await within(scope.clock, HOLD_MS, drained)) === true;
+    return Uint8Array.of(isDrained ? 0 : NEEDS_MAJORITY);
   }
 
   async #awaitHolder(holder: NodeId, waiting: Scope): Promise<void> {

@@ -31,13 +31,13 @@ export class Peers<Q> {
   constructor(
     node: DatabaseNode,
     topic: number,
-    answer: (question: Q, signal: AbortSignal) => Promise<Uint8Array>,
+    answer: (question: Q, signal: AbortSignal, from: NodeId) => Promise<Uint8Array>,
   ) {
     [this.#node, this.#topic] = [node, topic];
-    node.opened.calls.handle(CLUSTER_GROUP, topic, (_from, body, respond) => {
+    node.opened.calls.handle(CLUSTER_GROUP, topic, (from, body, respond) => {
       const asking = new AbortController();
       Promise.resolve(decodeText(body))
-        .then((text) => answer(JSON.parse(text) as Q, asking.signal))
+        .then((text) => answer(JSON.parse(text) as Q, asking.signal, from))
         .then(
           (result) => respond(null, result),
           (error: unknown) => respond(encodeError(QuorliteError.from(error, 'disk')), NO_BYTES),

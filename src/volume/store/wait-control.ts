@@ -23,7 +23,9 @@ export class WaitControl {
   readonly #queue: Pick<VolumeQueue, 'backlog' | 'newest'>;
   readonly #scope: Scope;
   readonly #nextCheck: Alarm;
+  #rule: WaitRule = 'strict';
   #mode: WaitMode = 'strict';
+  #isSuspended = false;
 
   constructor(queue: Pick<VolumeQueue, 'backlog' | 'newest'>, scope: Scope) {
     this.#queue = queue;
@@ -37,22 +39,30 @@ export class WaitControl {
 
   /** The rule whose promise holds now. */
   get rule(): WaitRule {
-    return this.#mode === 'behind' ? 'fsync' : this.#mode;
+    return this.#rule;
   }
 
   /** Call it before the first message of a core. */
   start(rule: WaitRule): void {
-    this.#enter(rule);
+    this.#rule = rule;
+    this.#enter(rule === 'fsync' && this.#isSuspended ? 'strict' : rule);
   }
 
   /** Ends `fsync` for the rest of the tenure. */
   becomeStrict(): void {
-    if (this.rule === 'fsync') this.#enter('strict');
+    if (this.rule === 'fsync') this.start('strict');
+  }
+
+  /** While `isSuspended`, a volume with `fsync` is strict. Its promise stays that of `fsync`. */
+  suspend(isSuspended: boolean): void {
+    this.#isSuspended = isSuspended;
+    this.check();
   }
 
   /** Call it when the backlog may have grown or shrunk. */
   check(): void {
     if (this.rule !== 'fsync') return;
+    if (this.#isSuspended) return this.#enter('strict');
     const { ageMs, transactions } = this.#queue.backlog;
     this.#enter(ageMs >= OVERDUE_MS || transactions > TRANSACTIONS_MAX ? 'behind' : 'fsync');
     if (this.#queue.newest !== null) this.#nextCheck.set(CHECK_MS);
