@@ -16,7 +16,6 @@ import {
   momentBeforeDamage,
   periodsOf,
 } from '../../cluster/archive/choose.ts';
-import { unlisted } from '../../cluster/archive/encrypted-store.ts';
 import { groupsIn, type Keyed } from '../../cluster/archive/holders.ts';
 import { Inventory } from '../../cluster/archive/inventory.ts';
 import { ahead } from '../../cluster/archive/objects.ts';
@@ -25,6 +24,7 @@ import { explained } from '../../cluster/archive/restore.ts';
 import { earlierStateText, salvage } from '../../cluster/archive/salvage.ts';
 import { examineObject } from '../../cluster/archive/scrub/examine.ts';
 import { readProgress } from '../../cluster/archive/scrub/progress.ts';
+import { unlisted } from '../../cluster/archive/store-errors.ts';
 import { checkFilled } from '../../cluster/catalog/volume-rules.ts';
 import { mayHaveExtents } from '../../cluster/local/whole-copies.ts';
 import type { Point } from '../../database/history/block.ts';

@@ -1,13 +1,13 @@
 import { messageOf } from '../../base/pure/errors.ts';
 import type { Scope } from '../../base/system/scope.ts';
 import type { Shared } from './backlogs.ts';
-import { unlisted } from './encrypted-store.ts';
 import type { IsOld } from './inventory.ts';
 import type { LogWriter } from './log-writer.ts';
 import type { Ownership } from './ownership.ts';
 import { EarlyChecks } from './scrub/early-checks.ts';
 import { ArchiveScrubber } from './scrub/scrubber.ts';
 import { ObjectSizes } from './scrub/sizes.ts';
+import { unlisted } from './store-errors.ts';
 import type { TakenArchive } from './take-over.ts';
 import { type NoticeAccess, NoticeWatch } from './takeover-notice.ts';
 import { clean, type Findings, inspect } from './upkeep.ts';

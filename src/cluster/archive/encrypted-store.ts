@@ -8,7 +8,7 @@ import { createHash } from 'node:crypto';
 
 import { must } from '../../base/pure/assert.ts';
 import { decodeText, equalBytes } from '../../base/pure/bytes.ts';
-import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { hasCode, messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { Random } from '../../base/pure/prng.ts';
 import {
   contentOf,
@@ -18,6 +18,8 @@ import {
 } from '../objects/object-store.ts';
 import { decrypt, encrypt } from './cipher.ts';
 import { type Keys, openKeys } from './keys.ts';
+import { sparedName } from './spare-names.ts';
+import { unlisted } from './store-errors.ts';
 import type { ArchiveStore } from './store.ts';
 
 const HASH_BYTES = 16;
@@ -28,12 +30,6 @@ export const NUMBER_MAX = 999_999_999_999;
 /** The operator's key is not stretched, so it must be too long to guess. */
 const KEY_LENGTH_MIN = 32;
 
-/** The names of the spares; see `spares.ts`. */
-export const SPARES = { keys: 'probe/spare-keys', index: 'probe/spare-index' };
-
-/** The start of a spare, which has the name of its object. */
-const SPARE_HEAD = { offset: 0, bytes: 64 };
-
 /** Where an archive is, and what opens it. */
 export interface Access {
   readonly store: ArchiveStore;
@@ -43,12 +39,6 @@ export interface Access {
 
 /** The store answers, but has no archive. */
 export class NoArchive extends QuorliteError {}
-
-/** Returns the error for an object that the store has, but leaves out of its listing. */
-export function unlisted(name: string): QuorliteError {
-  const text = `the storage has the object ${name}, but does not list it`;
-  return new QuorliteError('disk', `${text}. An archive needs storage with complete listings`);
-}
 
 /** Splits the text of `--archive-key`. @throws {QuorliteError} `configuration` */
 export function parseKeys(text: string | null): string[] {
@@ -123,14 +113,6 @@ export class EncryptedStore {
     }
   }
 
-  /** Returns the name of the object that a spare repeats, or null. The spare may be outdated. */
-  async sparedName(folder: keyof typeof SPARES): Promise<string | null> {
-    const head = await this.#store.get(SPARES[folder], SPARE_HEAD).catch(failed);
-    const text = Buffer.from(head?.subarray(0, SPARE_HEAD.bytes) ?? []).toString('latin1');
-    const [name] = /(?:keys|index)\/\d{12}/.exec(text) ?? [];
-    return name?.startsWith(folder) === true ? name : null;
-  }
-
   /** Whether there is a log object or a summary. */
   async hasLog(): Promise<boolean> {
     for (const folder of ['index', 'log'])
@@ -163,6 +145,26 @@ export class EncryptedStore {
     const bytes = await this.#store.get(name, range).catch(failed);
     if (bytes === null) throw new QuorliteError('corrupt', `the object ${name} is missing`);
     return bytes;
+  }
+
+  /**
+   * Returns what `open` makes of the bytes from the start of `range`, which may exceed its end. A
+   * store may return other bytes than the range, so only the whole object shows damage: if `open`
+   * throws `corrupt`, it gets a second attempt with that. @throws {QuorliteError} `corrupt`, `disk`
+   */
+  async openRange<T>(
+    name: string,
+    range: Range | undefined,
+    open: (bytes: Uint8Array) => T | Promise<T>,
+  ): Promise<T> {
+    const bytes = await this.get(name, range);
+    try {
+      return await open(bytes);
+    } catch (error) {
+      if (!hasCode(error, 'corrupt')) throw error;
+      const whole = await this.get(name);
+      return await open(whole.subarray(range?.offset));
+    }
   }
 
   async has(name: string): Promise<boolean> {
@@ -244,7 +246,7 @@ export class EncryptedStore {
 
   /** Looks for keys without a listing. Returns their name, or null. */
   async #keysByName(): Promise<string | null> {
-    for (const name of [numbered('keys', 1), await this.sparedName('keys')])
+    for (const name of [numbered('keys', 1), await sparedName(this, 'keys')])
       if (name !== null && (await this.has(name))) return name;
     return null;
   }

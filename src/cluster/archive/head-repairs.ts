@@ -6,10 +6,12 @@
 import { decodeText, encodeText } from '../../base/pure/bytes.ts';
 import { nullIf } from '../../base/system/failures.ts';
 import type { KeysCopy } from '../catalog/archive-notes.ts';
-import { type Access, EncryptedStore, numberOf, SPARES, unlisted } from './encrypted-store.ts';
+import { type Access, EncryptedStore, numberOf } from './encrypted-store.ts';
 import { isAlteredKeys, isOfSameArchive, type Keys, openKeys } from './keys.ts';
 import { Reader } from './reader.ts';
+import { SPARES } from './spare-names.ts';
 import { mayBeDamagedKeys, opensLog, openWithSpares, readSpare, withObjects } from './spares.ts';
+import { unlisted } from './store-errors.ts';
 
 /** The keys of an archive, or null if it is empty, and its log. */
 interface Read {

@@ -1,11 +1,13 @@
 /** Finds the end of an archive's log. A listing may be cut, so the search only begins there. */
 
-import { type EncryptedStore, numbered, numberOf, unlisted } from './encrypted-store.ts';
+import { type EncryptedStore, numbered, numberOf } from './encrypted-store.ts';
+import { sparedName } from './spare-names.ts';
+import { unlisted } from './store-errors.ts';
 
 /** Returns the numbers of the summaries, in ascending order. @throws {QuorliteError} `disk` */
 export async function findSummaries(store: EncryptedStore): Promise<number[]> {
   const numbers = await store.numbers('index');
-  const spared = await store.sparedName('index');
+  const spared = await sparedName(store, 'index');
   // A restarted log begins with keys and a summary of the same number.
   const likely = [store.keys.number, spared === null ? 0 : numberOf(spared)];
   for (const number of likely.sort((a, b) => a - b))

@@ -4,7 +4,7 @@ import { promisify } from 'node:util';
 import zlib from 'node:zlib';
 
 import { ByteReader, ByteWriter, decodeText, encodeText } from '../../base/pure/bytes.ts';
-import { hasCode, QuorliteError } from '../../base/pure/errors.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Random } from '../../base/pure/prng.ts';
 import { markHandled } from '../../base/system/failures.ts';
 import { memoryBytes } from '../../base/system/memory.ts';
@@ -67,17 +67,12 @@ export async function readHeaderWithBytes<T>(
   store: EncryptedStore,
   name: string,
 ): Promise<[header: T, end: number, bytes: Uint8Array]> {
-  let bytes = await store.get(name, { offset: 0, bytes: HEADER_BYTES });
-  const end = headerEndIn(bytes);
-  if (end > HEADER_BYTES) bytes = await store.get(name, { offset: 0, bytes: end });
-  try {
+  return await store.openRange(name, { offset: 0, bytes: HEADER_BYTES }, async (first) => {
+    const end = headerEndIn(first);
+    const isCut = first.length === HEADER_BYTES && end > HEADER_BYTES;
+    const bytes = isCut ? await store.get(name, { offset: 0, bytes: end }) : first;
     return [...decodeHeader<T>(store, name, bytes), bytes];
-  } catch (error) {
-    if (!hasCode(error, 'corrupt')) throw error;
-    // A store may return other bytes than the range, so only the whole object shows damage.
-    const whole = await store.get(name);
-    return [...decodeHeader<T>(store, name, whole), whole];
-  }
+  });
 }
 
 /** The same for an object that is in memory. @throws {QuorliteError} `corrupt` */

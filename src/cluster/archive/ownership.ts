@@ -162,15 +162,12 @@ export class Ownership {
 
   async #has({ name, bytes }: Sample): Promise<boolean> {
     const isKeys = name.startsWith('keys/');
-    const check = (found: Uint8Array): boolean =>
-      equalBytes(isKeys ? found : found.subarray(0, SAMPLE_BYTES), bytes);
+    const check = (found: Uint8Array): true => {
+      if (equalBytes(isKeys ? found : found.subarray(0, SAMPLE_BYTES), bytes)) return true;
+      throw new QuorliteError('corrupt', `the object ${name} differs`);
+    };
     const range = isKeys ? undefined : { offset: 0, bytes: SAMPLE_BYTES };
-    const found = await this.#store.get(name, range).catch(nullIf('corrupt'));
-    if (found === null) return false;
-    if (check(found)) return true;
-    // One bad download, or a wrong range, does not show that the object differs.
-    const whole = await this.#store.get(name).catch(nullIf('corrupt'));
-    return whole !== null && check(whole);
+    return (await this.#store.openRange(name, range, check).catch(nullIf('corrupt'))) !== null;
   }
 
   #refuse(refusal: Outdated): never {

@@ -3,7 +3,7 @@
  * its bucket, says of every object that it is missing, and a reader would take that for damage.
  */
 
-import { SPARES } from './encrypted-store.ts';
+import { SPARES } from './spare-names.ts';
 import type { ArchiveStore } from './store.ts';
 
 /** Returns a store that, once its keys were read, lacks an object only while it still has keys. */

@@ -1,4 +1,4 @@
-import { hasCode, messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { nullIf } from '../../base/system/failures.ts';
 import type { BlobRef } from '../../database/blobs/format.ts';
 import { decodeHead } from '../../database/history/block.ts';
@@ -218,15 +218,9 @@ export class Reader {
     if (copied !== null) return copied;
     const { offset, bytes } = part;
     const name = numbered('log', part.number);
-    try {
-      const sealed = await this.store.get(name, { offset, bytes });
-      return this.store.decrypt(sealed, labelOf(part), name);
-    } catch (error) {
-      if (!hasCode(error, 'corrupt')) throw error;
-      // A store may return other bytes than the range, so only the whole object shows damage.
-      const whole = await this.store.get(name);
-      return this.store.decrypt(whole.subarray(offset, offset + bytes), labelOf(part), name);
-    }
+    return await this.store.openRange(name, { offset, bytes }, (found) =>
+      this.store.decrypt(found.subarray(0, bytes), labelOf(part), name),
+    );
   }
 
   /** Returns null if no summary has the part. */

@@ -1,8 +1,9 @@
 /** A place without a log is empty only if no other object shows that there was a log. */
 
 import { QuorliteError } from '../../base/pure/errors.ts';
-import { type EncryptedStore, SPARES } from './encrypted-store.ts';
+import type { EncryptedStore } from './encrypted-store.ts';
 import { examineObject } from './scrub/examine.ts';
+import { SPARES } from './spare-names.ts';
 
 /** Like bases and blobs, these are uploaded only after the first log object. */
 const AFTER_LOG = ['probe/progress', SPARES.index];

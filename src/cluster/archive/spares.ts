@@ -8,10 +8,11 @@ import { hash } from 'node:crypto';
 import { ByteReader, ByteWriter, equalBytes } from '../../base/pure/bytes.ts';
 import { hasCode } from '../../base/pure/errors.ts';
 import { nullIf } from '../../base/system/failures.ts';
-import { type Access, EncryptedStore, NoArchive, numbered, SPARES } from './encrypted-store.ts';
+import { type Access, EncryptedStore, NoArchive, numbered } from './encrypted-store.ts';
 import { readHeader } from './objects.ts';
 import { Reader } from './reader.ts';
 import { examineObject } from './scrub/examine.ts';
+import { SPARES } from './spare-names.ts';
 import type { ArchiveStore } from './store.ts';
 
 const VERSION = 1;
