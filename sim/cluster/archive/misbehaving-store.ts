@@ -50,6 +50,8 @@ export class MisbehavingStore {
   lie: Lie = {};
   /** How many of the calls are answered with the lie. */
   liePercent = 100;
+  /** The objects that exist, but cannot be downloaded. */
+  readonly refused: Set<string> = new Set();
   /** The objects of the archive that has appeared, or null. */
   other: Map<string, Uint8Array> | null = null;
   /** Called when a node has sent a request. Each upload counts as `put`. */
@@ -80,7 +82,9 @@ export class MisbehavingStore {
       get: async (name, range) => {
         const { range: wrong = (same: Range) => same } = nextLie();
         const asked = range && wrong(range);
-        return await read('get', (store) => store.get(name, asked));
+        const bytes = await read('get', (store) => store.get(name, asked));
+        if (this.refused.has(name)) throw new Error('access is denied');
+        return bytes;
       },
       put: (name, content) => change('put', (store) => store.put(name, content)),
       create: (name, bytes) =>

@@ -9,7 +9,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { MemoryDisk } from '../../../src/base/disk/memory-disk.ts';
 import { messageOf } from '../../../src/base/pure/errors.ts';
 import { verifyArchive } from '../../../src/cli/archive/archive.ts';
-import type { Access } from '../../../src/cluster/archive/encrypted-store.ts';
+import { type Access, numbered } from '../../../src/cluster/archive/encrypted-store.ts';
 import { groupsIn } from '../../../src/cluster/archive/holders.ts';
 import { openArchive, rebuildFrom } from '../../../src/cluster/archive/restore.ts';
 import { contentOf } from '../../../src/cluster/objects/object-store.ts';
@@ -55,6 +55,7 @@ export async function tellLies(cluster: Cluster): Promise<void> {
     store.lie = {};
     await awaitHealth(scene);
   }
+  await spoilNewest(scene, store);
   await world.sleep(CHECK_MS);
   const readable = ['lists three names', 'ignores ranges', 'shifts ranges'];
   store.lie = LIES[scene.draw.pick(readable)] ?? {};
@@ -90,6 +91,35 @@ async function startScene(cluster: Cluster): Promise<[ArchiveScene, MisbehavingS
   scene.restart();
   await awaitHealth(scene);
   return [scene, store];
+}
+
+/** The newest log object is damaged or refused, under an idle, a busy and a new writer. */
+async function spoilNewest(scene: ArchiveScene, store: MisbehavingStore): Promise<void> {
+  const { world, bucket } = scene.cluster;
+  const newest = async (): Promise<string> => {
+    await scene.addRow('shop');
+    return numbered('log', (await bucket.read()).manifest.number);
+  };
+  for (const fault of ['damaged', 'refused'])
+    for (const isBusy of [true, false]) {
+      const name = await newest();
+      if (fault === 'refused') store.refused.add(name);
+      else scene.damage(name);
+      if (isBusy) await addRow(scene);
+      await world.sleep(15 * CHECK_MS);
+      await awaitHealth(scene);
+      const { honest, lied } = await restoresThrough(scene, store);
+      const isWhole = typeof lied !== 'string' && isDeepStrictEqual(lied, honest);
+      scene.expect(isWhole, `${name} is ${fault}, and a restore gives ${JSON.stringify(lied)}`);
+    }
+  const name = await newest();
+  store.refused.add(name);
+  scene.restart();
+  await world.sleep(3 * CHECK_MS);
+  const error = scene.status?.error ?? '';
+  scene.expect(error.includes(`${name}, make it readable`), `a new writer reports "${error}"`);
+  store.refused.delete(name);
+  await awaitHealth(scene);
 }
 
 /** Does not wait for the upload. */

@@ -7,7 +7,7 @@ import type { Ownership } from './ownership.ts';
 import { EarlyChecks } from './scrub/early-checks.ts';
 import { ArchiveScrubber } from './scrub/scrubber.ts';
 import { ObjectSizes } from './scrub/sizes.ts';
-import { unlisted } from './store-errors.ts';
+import { isRefusedLog, unlisted } from './store-errors.ts';
 import type { TakenArchive } from './take-over.ts';
 import { type NoticeAccess, NoticeWatch } from './takeover-notice.ts';
 import { clean, type Findings, inspect } from './upkeep.ts';
@@ -141,10 +141,11 @@ export class Checks {
 
   async #list(): Promise<Listed> {
     const begunAt = this.scope.clock.now();
-    const obstacle = await this.#verdict.obstacle();
+    const obstacle = await this.#verdict.obstacle().catch((error: unknown) => this.#suspect(error));
     const { alterations } = this.#log.output.store;
     const sizes = this.#sizes.compare();
     const findings = await inspect(this.#log, sizes.add);
+    this.#ownership.onAnswer();
     // The listing may be that of another archive.
     await this.#ownership.prove();
     const { weightBytes, changed } = sizes.end();
@@ -154,6 +155,16 @@ export class Checks {
     const unexplained = findings.missingHead === null ? obstacle : null;
     const problem = hidden === undefined ? unexplained : unlisted(hidden).message;
     return { kind: 'listed', findings, problem, weightBytes, begunAt, alterations };
+  }
+
+  /**
+   * Returns a refusal that has lasted as the obstacle of a reader. The check then goes on, so that
+   * the scrubber can find the object unreadable, and the writer can replace it.
+   */
+  #suspect(error: unknown): string {
+    if (this.problem === null || !isRefusedLog(error)) throw error;
+    this.scrubber.suspect([error.object]);
+    return `the object ${error.object} cannot be read: ${error.message}`;
   }
 
   /** Starts some work, unless that of an earlier check still runs. */

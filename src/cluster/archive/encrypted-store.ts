@@ -19,8 +19,8 @@ import {
 import { decrypt, encrypt } from './cipher.ts';
 import { type Keys, openKeys } from './keys.ts';
 import { sparedName } from './spare-names.ts';
-import { unlisted } from './store-errors.ts';
-import type { ArchiveStore } from './store.ts';
+import { RefusedObject, unlisted } from './store-errors.ts';
+import { type ArchiveStore, Unanswered } from './store.ts';
 
 const HASH_BYTES = 16;
 
@@ -142,7 +142,10 @@ export class EncryptedStore {
 
   /** @throws {QuorliteError} `corrupt` if the object is missing */
   async get(name: string, range?: Range): Promise<Uint8Array> {
-    const bytes = await this.#store.get(name, range).catch(failed);
+    const bytes = await this.#store.get(name, range).catch((cause: unknown) => {
+      if (cause instanceof Unanswered) failed(cause);
+      throw new RefusedObject(name, cause);
+    });
     if (bytes === null) throw new QuorliteError('corrupt', `the object ${name} is missing`);
     return bytes;
   }

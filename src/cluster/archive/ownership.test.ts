@@ -92,6 +92,30 @@ test('an object that cannot be read stays, and the cleaning goes on', async () =
   assert.deepEqual(await cleanedLog(), [40]);
 });
 
+test('a writer whose newest object is refused only adds, and only to its own archive', async () => {
+  const olderCopy = await archiveOf(3);
+  for (const other of [null, olderCopy, await archiveOf(4, 7)]) {
+    const objects = new Map(olderCopy);
+    const plain = memoryStore(objects);
+    let refused = '';
+    const get: typeof plain.get = (name, range) =>
+      name === refused ? Promise.reject(new Error('denied')) : plain.get(name, range);
+    const log = await writerOf({ ...plain, get });
+    await appendStep(log, {});
+    refused = numbered('log', 4);
+    if (other !== null) replace(objects, other);
+    for (let left = 4; left > 0; left--) await assert.rejects(appendStep(log, {}), /denied$/);
+    if (other === null) {
+      await assert.rejects(log.output.store.remove(numbered('log', 1)), /denied/);
+      await appendStep(log, {});
+      assert.deepEqual(await log.output.store.numbers('log'), [1, 2, 3, 4, 5]);
+    } else {
+      await assert.rejects(appendStep(log, {}), /only log\/0+4, make it readable/);
+      assert.deepEqual(objects, other);
+    }
+  }
+});
+
 test('an altered earlier summary costs the cleaning no download', async () => {
   const objects = await archiveOf(3);
   const plain = memoryStore(objects);

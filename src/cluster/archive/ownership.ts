@@ -4,6 +4,9 @@
  * change of the store follows a *proof*: the store still has the writer's newest log object, whose
  * first bytes are a checksum or a nonce that no other past has.
  *
+ * If a working store keeps refusing that object, the previous one stands in for it. That proof
+ * permits only additions, and the first new log object ends the need for it.
+ *
  * A store has no conditional deletion, so the archive can still change between the proof and the
  * request. Deletions therefore run one at a time, and a new numbered object is proven again.
  */
@@ -18,10 +21,14 @@ import type { Step, Summary } from './manifest.ts';
 import { readHeaderWithBytes } from './objects.ts';
 import { Outdated } from './outdated.ts';
 import type { Reader } from './reader.ts';
+import { isRefusedLog, type RefusedObject, throwWithRemedy } from './store-errors.ts';
 import type { ArchiveStore } from './store.ts';
 
 /** So many first bytes tell a log object or a summary from all others. */
 const SAMPLE_BYTES = 64;
+
+/** The newest object is unreadable after so many refusals, each after an answer of the store. */
+const REFUSALS_MIN = 5;
 
 /** The first bytes of an object. */
 interface Sample {
@@ -38,6 +45,11 @@ export class Ownership {
   #keys: Sample | null;
   /** The newest log object, or the summary with which the log restarts. Null without a log. */
   #head: Sample | null = null;
+  /** What has proven the archive before `#head`, or the summary of `#head`. */
+  #standIn: Sample | null = null;
+  /** How often in a row the store has refused `#head`, although it has answered in between. */
+  #refusals = 0;
+  #hasAnswered = false;
   /** The highest number of a log object whose upload has begun. */
   #begun = 0;
 
@@ -69,13 +81,21 @@ export class Ownership {
 
   /** Resolves if the store has the newest object of this writer. That permits additions. */
   async prove(): Promise<void> {
-    if (this.refusal !== null) throw this.refusal;
-    const sample = this.#head ?? this.#keys;
-    if (sample === null) return await this.#proveEmpty();
-    if (await this.#has(sample)) return;
-    // The writer may have gone on meanwhile, and deleted the object.
-    if (sample !== (this.#head ?? this.#keys)) return await this.prove();
-    this.#refuse(lackOf(sample));
+    try {
+      await this.#proveNewest();
+      this.#refusals = 0;
+    } catch (error) {
+      if (!isRefusedLog(error)) throw error;
+      if (this.#hasAnswered) this.#refusals++;
+      this.#hasAnswered = false;
+      if (this.#refusals < REFUSALS_MIN) throw error;
+      await this.#proveByStandIn(error);
+    }
+  }
+
+  /** Call it when the store has answered a request, which tells a refusal from an outage. */
+  onAnswer(): void {
+    this.#hasAnswered = true;
   }
 
   /** Also requires that no other writer has gone on from there. That permits deletions. */
@@ -88,7 +108,7 @@ export class Ownership {
     ]);
     if (keys !== null && !hasKeys) this.#refuse(lackOf(keys));
     if (hasNext && next > this.#begun) this.#refuse(Outdated.by(numbered('log', next)));
-    await this.prove();
+    await this.#proveNewest();
   }
 
   /** Stores keys, a log object or a summary. Returns false if another object has that name. */
@@ -106,14 +126,45 @@ export class Ownership {
     if (!isStored && !(await store.add(name, bytes, isConditional))) return false;
     await this.#confirm(added);
     if (isKeys) this.#keys = added;
-    else if (this.#head === null || numberOf(name) > numberOf(this.#head.name)) this.#head = added;
+    else this.#onAdded(added);
     return true;
   }
 
   /** Replaces damaged keys or a damaged summary. A proof needs an intact log object. */
   async putBack(name: string, bytes: Uint8Array): Promise<void> {
-    if (this.#head !== null) await this.prove();
+    if (this.#head !== null) await this.#proveNewest();
     await this.#store.put(name, bytes);
+  }
+
+  async #proveNewest(): Promise<void> {
+    if (this.refusal !== null) throw this.refusal;
+    const sample = this.#head ?? this.#keys;
+    if (sample === null) return await this.#proveEmpty();
+    if (await this.#has(sample)) return;
+    // The writer may have gone on meanwhile, and deleted the object.
+    if (sample !== (this.#head ?? this.#keys)) return await this.#proveNewest();
+    this.#refuse(lackOf(sample));
+  }
+
+  /** An older copy also has the stand-in, so the store must list the refused object too. */
+  async #proveByStandIn(refused: RefusedObject): Promise<void> {
+    const { object } = refused;
+    const standIn = this.#standIn;
+    if (standIn === null) throwWithRemedy(refused);
+    const hasStandIn = await this.#has(standIn).catch(nullIf('disk'));
+    const number = numberOf(object);
+    const listed = await this.#store.numbers(object.slice(0, object.indexOf('/')), number - 1);
+    if (hasStandIn !== true || !listed.includes(number)) throwWithRemedy(refused);
+  }
+
+  #onAdded(added: Sample): void {
+    if (this.#head !== null && numberOf(added.name) <= numberOf(this.#head.name)) {
+      this.#standIn = added;
+      return;
+    }
+    this.#standIn = this.#head ?? this.#keys;
+    this.#head = added;
+    this.#refusals = 0;
   }
 
   /** Takes a new object back if it has arrived in another archive, whose log it would damage. */
@@ -157,7 +208,9 @@ export class Ownership {
 
   /** For a missing object, this takes a bucket one request, and `has` takes two. */
   async #exists(name: string): Promise<boolean> {
-    return (await this.#store.get(name, { offset: 0, bytes: 1 }).catch(nullIf('corrupt'))) !== null;
+    const found = await this.#store.get(name, { offset: 0, bytes: 1 }).catch(nullIf('corrupt'));
+    this.onAnswer();
+    return found !== null;
   }
 
   async #has({ name, bytes }: Sample): Promise<boolean> {

@@ -26,6 +26,7 @@ import { Ownership } from './ownership.ts';
 import type { Reader } from './reader.ts';
 import { checkNoOwnRemains } from './remains.ts';
 import { keepSpare } from './spares.ts';
+import { throwWithRemedy } from './store-errors.ts';
 import type { TakeoverNotice } from './takeover-notice.ts';
 
 /** How many numbers one restart reserves. A writer that has used them restarts again. */
@@ -74,7 +75,7 @@ export async function takeOver(parts: Parts, options: TakeOver): Promise<TakenAr
   const readAt = clock.now();
   const plain = new EncryptedStore(options.store, null);
   const copy = copyIn(await currentNotes(parts), options);
-  const found = await readForWriter(options, copy);
+  const found = await readForWriter(options, copy).catch(throwWithRemedy);
   const { old, reader } = found;
   // In this order, so that the catalog has all that an earlier writer has put into the archive.
   const claim = new Claim(parts, await currentNotes(parts), options.isLeading);
