@@ -86,6 +86,7 @@ export class Checks {
     this.scrubber = new ArchiveScrubber(log, this.scope);
     this.notices = new NoticeWatch(this.scope, log, rate);
     this.overdueAt = shared.parts.clock.now() + 2 * rate.checkMs + GRACE_MS;
+    this.#ownership.onUnreadable = (name) => this.scrubber.suspect([name]);
     log.output.store.onUpload = (name, bytes) => this.#sizes.onUpload(name, bytes);
   }
 

@@ -40,6 +40,8 @@ interface Sample {
 export class Ownership {
   /** Why a proof has failed. Every later proof fails too. */
   refusal: Outdated | null = null;
+  /** Called with the newest object if the store keeps refusing it. */
+  onUnreadable: (name: string) => void = () => {};
   readonly #store: EncryptedStore;
   /** The whole object with the keys. Null while the place is empty. */
   #keys: Sample | null;
@@ -89,6 +91,7 @@ export class Ownership {
       if (this.#hasAnswered) this.#refusals++;
       this.#hasAnswered = false;
       if (this.#refusals < REFUSALS_MIN) throw error;
+      this.onUnreadable(error.object);
       await this.#proveByStandIn(error);
     }
   }
