@@ -93,18 +93,21 @@ async function startScene(cluster: Cluster): Promise<[ArchiveScene, MisbehavingS
   return [scene, store];
 }
 
-/** The newest log object is damaged or refused, under an idle, a busy and a new writer. */
+/**
+ * The newest log object is cut or refused, under an idle, a busy and a new writer. A flipped bit
+ * is left out, because only the scrubber's pass must find that.
+ */
 async function spoilNewest(scene: ArchiveScene, store: MisbehavingStore): Promise<void> {
   const { world, bucket } = scene.cluster;
   const newest = async (): Promise<string> => {
     await scene.addRow('shop');
     return numbered('log', (await bucket.read()).manifest.number);
   };
-  for (const fault of ['damaged', 'refused'])
+  for (const fault of ['cut', 'refused'])
     for (const isBusy of [true, false]) {
       const name = await newest();
       if (fault === 'refused') store.refused.add(name);
-      else scene.damage(name);
+      else bucket.damage(name, 'cut');
       if (isBusy) await addRow(scene);
       await world.sleep(15 * CHECK_MS);
       await awaitHealth(scene);
