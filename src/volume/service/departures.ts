@@ -63,7 +63,8 @@ export class Departures {
   async #follow(stopping: NodeId): Promise<void> {
     const scope = this.#scope;
     const deadline = scope.clock.now() + STOP_MS_MAX;
-    while (this.#isConnected(stopping) && scope.clock.now() < deadline) await scope.sleep(CHECK_MS);
+    while (!scope.isStopped && this.#isConnected(stopping) && scope.clock.now() < deadline)
+      await scope.sleep(CHECK_MS);
     await scope.insist(BACKOFF, isOperational, () => this.#reachMajorities());
     this.#pending--;
     this.apply();
