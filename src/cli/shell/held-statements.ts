@@ -106,11 +106,12 @@ export class HeldStatements {
     const head = statementHead(tokensIn(sql));
     const key = keyOf(head);
     const isOwn = mayBeTemporary(head) && this.#created.has(key);
+    const isRename = head.rest[0] === 'rename' && head.rest[1] === 'to';
     if (head.verb === 'create' && head.database === 'temp') {
       this.#created.add(key);
       this.#dropped.delete(key);
     } else if (head.verb === 'drop' && isOwn) this.#dropped.add(key);
-    else if (head.verb === 'alter') this.#isUncertain ||= isOwn;
+    else if (head.verb === 'alter' && isRename) this.#isUncertain ||= isOwn;
     else if (head.verb === 'rollback') this.#isUncertain ||= this.#dropped.size > 0;
   }
 
