@@ -17,8 +17,8 @@ import { type Admitted, bodyOf, type Handler, uploadOf } from '../http/exchange.
 import type { Answers } from '../http/response.ts';
 
 const OPTION_WINS =
-  'The setting has no effect on a node whose "quorlite run" has --durability or --gate, or is of ' +
-  'release 0.8. "quorlite volume status" shows what is in force';
+  'A node mounts the volume without this setting if its "quorlite run" has --durability or ' +
+  '--gate, or is of release 0.8. "quorlite volume status" shows what is in force';
 
 type Managed = Pick<Volumes, 'management' | 'attachments'>;
 
