@@ -1,7 +1,17 @@
 """overtaking.py MODE: makes a large commit, and prints how much other work has overtaken it."""
-import os, sqlite3, sys, threading
+import ctypes, os, sqlite3, struct, sys, threading
+
+AT_FDCWD, AT_STATX_DONT_SYNC, STATX_SIZE, SIZE_AT = -100, 0x4000, 0x200, 40
 
 mode = sys.argv[1]
+libc = ctypes.CDLL(None)
+
+
+def cached_size(path):
+    """Returns the size that the kernel knows. On some kernels, `stat` waits for a file's write."""
+    found = ctypes.create_string_buffer(256)
+    assert libc.statx(AT_FDCWD, path.encode(), AT_STATX_DONT_SYNC, STATX_SIZE, found) == 0
+    return struct.unpack_from('Q', found, SIZE_AT)[0]
 
 
 def connect(path):
@@ -19,7 +29,7 @@ commit = threading.Thread(target=big.execute, args=['COMMIT'])
 commit.start()
 sizes = []
 while commit.is_alive():
-    size = os.stat(grown).st_size
+    size = cached_size(grown)
     open('note').read()
     side.execute('INSERT INTO t VALUES (1, 1)')
     if commit.is_alive():
