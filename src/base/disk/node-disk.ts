@@ -3,6 +3,7 @@ import { promisify } from 'node:util';
 
 import { messageOf, QuorliteError } from '../pure/errors.ts';
 import { isError } from '../pure/realms.ts';
+import { checkMemory } from '../system/memory-watch.ts';
 import { Serial } from '../system/serial.ts';
 import { SYSTEM_CLOCK } from '../system/system.ts';
 import type { Disk, DiskFile, SyncDone } from './disk.ts';
@@ -15,7 +16,7 @@ const LARGE_BYTES = 8_388_608;
 const QUEUED_FILES_MAX = 32;
 let queuedFiles = 0;
 
-/** A `Disk` backed by node:fs. */
+/** A `Disk` backed by node:fs. Each long transfer passes it, so it also checks the memory. */
 export class NodeDisk implements Disk {
   /** Inode numbers of the open files, one element per open handle. */
   readonly #open: number[] = [];
@@ -48,6 +49,7 @@ export class NodeDisk implements Disk {
   }
 
   readAll(path: string): Uint8Array {
+    checkMemory();
     return attempt(`read ${path}`, () => {
       const bytes = fs.readFileSync(path);
       return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -122,6 +124,7 @@ class NodeFile implements DiskFile {
   }
 
   read(into: Uint8Array, position: number): number {
+    checkMemory();
     return attempt(`read ${into.length} bytes at offset ${position} of ${this.#path}`, () => {
       let total = 0;
       while (total < into.length) {
@@ -136,6 +139,7 @@ class NodeFile implements DiskFile {
 
   // Catches errors inline. The `attempt` helper would allocate a closure for every write.
   write(bytes: Uint8Array, position: number): void {
+    checkMemory();
     try {
       let total = 0;
       while (total < bytes.length) {

@@ -1,7 +1,46 @@
 import v8 from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
+import { SYSTEM_CLOCK } from './system.ts';
+
+/** Collecting the young generation takes a fraction of the time of transferring this much. */
+const YOUNG_BUFFERS_BYTES_MAX = 4_194_304;
+
+/** Measuring the buffers takes a few microseconds, so it is done at most this often. */
+const MEASURE_MS = 2;
+
 let gc: ((options: object) => void) | null = null;
+let measureAt = -Infinity;
+/** The least size of this thread's buffers since `collectYoungBuffers` last collected. */
+let buffersBytesMin = Infinity;
+
+/**
+ * Collects the young generation if this thread's buffers have grown by a few megabytes. A transfer
+ * makes too few other objects for V8 to do that, so V8 would collect the whole heap again and
+ * again. V8 counts the bytes. Call this wherever a thread reads or writes.
+ */
+export function collectYoungBuffers(): void {
+  const now = SYSTEM_CLOCK.now();
+  if (now < measureAt) return;
+  measureAt = now + MEASURE_MS;
+  const bytes = v8.getHeapStatistics().external_memory;
+  buffersBytesMin = Math.min(buffersBytesMin, bytes);
+  if (bytes < buffersBytesMin + YOUNG_BUFFERS_BYTES_MAX) return;
+  collectGarbage('minor');
+  // The dead buffers are freed in the background, so a later measurement finds the new minimum.
+  buffersBytesMin = bytes;
+}
+
+/**
+ * Gives the buffers of all threads a limit of their own. Node 24 otherwise counts them against the
+ * limit of the small heap, and collects that after every few large writes. The process must then
+ * itself collect the buffers that die in the old generation.
+ */
+export function countBuffersApart(): void {
+  // A V8 that lacks the flag would print an error.
+  if (process.versions.v8.startsWith('13.6.'))
+    v8.setFlagsFromString('--external-memory-accounted-in-global-limit');
+}
 
 /** Collects this thread's garbage now. `last-resort` also returns empty pages to the system. */
 export function collectGarbage(flavor: 'minor' | 'regular' | 'last-resort'): void {

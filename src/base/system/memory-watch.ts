@@ -12,7 +12,12 @@ import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
 import type { Logger } from '../pure/logger.ts';
 import { problemsOf } from '../pure/problems/list.ts';
 import { trimAllocator } from './allocator.ts';
-import { collectBuffers, collectGarbage } from './garbage.ts';
+import {
+  collectBuffers,
+  collectGarbage,
+  collectYoungBuffers,
+  countBuffersApart,
+} from './garbage.ts';
 import { MemoryReturn } from './memory-return.ts';
 import { memoryBytes, memoryShare, nodeMemoryBytes, setMountsBytes } from './memory.ts';
 import { areMountsStarting, mountBytes } from './mount-memory.ts';
@@ -59,9 +64,6 @@ const MOUNTS_PART_MAX = 1 / 2;
 
 /** What a worker thread takes before it does any work. */
 const THREAD_BYTES = 15 * 1_048_576;
-
-/** Collecting the young generation takes a fraction of the time of transferring this much. */
-const GARBAGE_BYTES_MAX = 4_194_304;
 
 /** The name under which worker threads learn that memory is watched. */
 const INHERITED = 'quorlite:memory-watch';
@@ -129,7 +131,6 @@ export class MemoryWatch {
 }
 
 let watch = getEnvironmentData(INHERITED) === true ? new MemoryWatch(systemPort()) : null;
-let garbageBytes = 0;
 let release: SystemTimer | null = null;
 let releaseDelayMs = RELEASE_MS_MIN;
 
@@ -139,6 +140,7 @@ let releaseDelayMs = RELEASE_MS_MIN;
  */
 export function watchMemory(logger: Logger): void {
   setEnvironmentData(INHERITED, true);
+  countBuffersApart();
   const port = systemPort();
   watch = new MemoryWatch(port);
   const returns = new MemoryReturn({ ...port, collect: collectBuffers });
@@ -153,9 +155,14 @@ export function watchMemory(logger: Logger): void {
   }).unref();
 }
 
-/** Collects garbage if that is due, and returns the pressure. Call it wherever memory is taken. */
+/**
+ * Collects garbage if that is due, and returns the pressure. Each request and each access to a
+ * `NodeDisk` calls it, so a transfer from or to a file need not.
+ */
 export function checkMemory(): Pressure {
-  return watch?.check() ?? 'none';
+  if (watch === null) return 'none';
+  collectYoungBuffers();
+  return watch.check();
 }
 
 /** Whether another worker thread fits, with all that its job may take. */
@@ -177,18 +184,6 @@ export function releaseSharedMemory(): void {
     releaseDelayMs = Math.min(RELEASE_MS_MAX, Math.max(RELEASE_MS_MIN, dueMs));
     release = null;
   }).unref();
-}
-
-/**
- * Notes that a long transfer is dropping buffers of this size. It makes too few other objects for
- * V8 to collect the young generation, so V8 would collect the whole heap again and again.
- */
-export function noteBufferGarbage(bytes: number): void {
-  if (watch === null) return;
-  garbageBytes += bytes;
-  if (garbageBytes < GARBAGE_BYTES_MAX) return;
-  garbageBytes = 0;
-  collectGarbage('minor');
 }
 
 function measureMounts(logger: Logger): void {

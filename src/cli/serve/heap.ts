@@ -2,7 +2,6 @@ import { PerformanceObserver } from 'node:perf_hooks';
 import v8 from 'node:v8';
 
 import { checkMemory } from '../../base/system/memory-watch.ts';
-import { memoryBytes } from '../../base/system/memory.ts';
 
 /**
  * The size limit for V8's young generation. At this size, a busy node collects garbage a few times
@@ -15,9 +14,6 @@ const BUSY_COLLECTIONS = 8;
 const BUSY_MS = 1000;
 
 const FILLER_BYTES = 65_536;
-
-/** With this budget, a hundred megabytes of unused buffers do no harm. */
-const AMPLE_BYTES = 2 ** 31;
 
 /**
  * Keeps V8's new space (the young generation) within `BYTES_MAX`. V8 enlarges this space when many
@@ -43,10 +39,6 @@ export function limitNewSpace(): void {
 /** Lets V8's old generation double between two collections. By default it grows up to fourfold. */
 export function limitOldSpace(): void {
   v8.setFlagsFromString('--heap-growing-percent=100');
-  // Let buffers double too. Node 24 otherwise counts them against the limit of the small heap, and
-  // collects it after every few large writes. A V8 that lacks the flag would print an error.
-  if (process.versions.v8.startsWith('13.6.') && memoryBytes() >= AMPLE_BYTES)
-    v8.setFlagsFromString('--external-memory-accounted-in-global-limit');
 }
 
 /** Makes objects that survive, until V8 has enlarged the space. */

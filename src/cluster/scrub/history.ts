@@ -1,6 +1,5 @@
 import { readPart, sizeLeft } from '../../base/disk/read-part.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
-import { noteBufferGarbage } from '../../base/system/memory-watch.ts';
 import { decodeHead, HEAD_BYTES, headSumOf, isIntact } from '../../database/history/block.ts';
 import type { HistoryFile } from '../../database/history/history-file.ts';
 import { Pace } from '../../database/history/pace.ts';
@@ -126,7 +125,6 @@ export class HistoryKind implements ScrubKind {
       const head = decodeHead(header);
       if (head === null) break;
       const block = readPart(disk, path, { into: Buffer.allocUnsafe(head.bytes), position });
-      noteBufferGarbage(head.bytes);
       blocks.push({ ...head, headSum: headSumOf(header), isIntact: isIntact(block) });
       position += head.bytes;
       await spend(head.bytes);

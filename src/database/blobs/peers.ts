@@ -4,7 +4,6 @@ import { ByteReader, ByteWriter, NO_BYTES } from '../../base/pure/bytes.ts';
 import { encodeError } from '../../base/pure/error-table.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId, NodeId } from '../../base/pure/ids.ts';
-import { noteBufferGarbage } from '../../base/system/memory-watch.ts';
 import type { Rpc } from '../../replication/peer/rpc.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
@@ -145,14 +144,12 @@ function encodeAnswer({ confirmedLength, stored }: BlobAnswer): Uint8Array {
 /** Returns `head` and then `stored`, which is compressed unless it looks random. */
 function packed(head: ByteWriter, stored: Uint8Array): Uint8Array[] {
   const { compression, bytes } = packBody(stored);
-  noteBufferGarbage(stored.length);
   return [head.u8(compression).varint(bytes.length).view(), bytes];
 }
 
 function readPacked(reader: ByteReader): Uint8Array {
   const stored = unpackBody({ compression: reader.u8(), bytes: reader.blob() });
   if (reader.failed || stored === null || stored === 'newer') throw malformed();
-  noteBufferGarbage(stored.length);
   return stored;
 }
 

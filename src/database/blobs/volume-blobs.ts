@@ -9,7 +9,6 @@ import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
 import { LogLimit } from '../../base/pure/logger.ts';
 import { isBytes } from '../../base/pure/realms.ts';
-import { noteBufferGarbage } from '../../base/system/memory-watch.ts';
 import { Serial } from '../../base/system/serial.ts';
 import { within } from '../../base/system/waiting.ts';
 import { Pace } from '../history/pace.ts';
@@ -211,7 +210,6 @@ export class VolumeBlobs {
   #takeOwn(chunks: GatheredChunks): void {
     const missing = must(chunks.missing, () => `No chunk of ${chunks.ref.id} is missing`);
     const stored = this.files.read(chunks.ref.id, missing);
-    noteBufferGarbage(stored.length);
     chunks.take(stored);
   }
 

@@ -13,7 +13,6 @@ import type { Clock } from '../../base/pure/clock.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { hexadecimal, type Random } from '../../base/pure/prng.ts';
 import type { Pieces } from '../../base/system/input.ts';
-import { noteBufferGarbage } from '../../base/system/memory-watch.ts';
 import { contentOf } from '../../sqlite/load/content.ts';
 import type { FileHeader } from '../../sqlite/load/file-header.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
@@ -166,7 +165,6 @@ export class Upload implements Disposable {
         checkFreeSpace(disk, directory, expected - this.bytes + piece.length);
         checkedBytes = this.bytes + UNCHECKED_BYTES;
       }
-      noteBufferGarbage(piece.length);
       yield piece;
     }
   }

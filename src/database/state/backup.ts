@@ -1,4 +1,3 @@
-import { noteBufferGarbage } from '../../base/system/memory-watch.ts';
 import { dump } from '../../sqlite/execute/dump.ts';
 import { type BaseFile, PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import { toPlain } from '../../sqlite/pages/first-page.ts';
@@ -76,7 +75,6 @@ export function* filePieces(
 ): Generator<Uint8Array> {
   for (let first = 0; first < pages.pageCount; first += PIECE_PAGES) {
     const count = Math.min(PIECE_PAGES, pages.pageCount - first);
-    noteBufferGarbage(count * PAGE_BYTES);
     const piece = new Uint8Array(Buffer.allocUnsafeSlow(count * PAGE_BYTES).buffer);
     for (let at = 0; at < count; at++) pages.read(first + at + 1, piece, at * PAGE_BYTES);
     if (first === 0) toPlain(piece, format === 'binary');

@@ -6,7 +6,6 @@ import { setImmediate } from 'node:timers/promises';
 
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { Input } from '../../base/system/input.ts';
-import { noteBufferGarbage } from '../../base/system/memory-watch.ts';
 import { parsePlaceholder } from '../../cluster/databases/placeholder.ts';
 import { pinExactly, type PinnedFile, resolveTrusted } from '../../process/pinned-path.ts';
 import { readUserFile } from '../../sqlite/load/user-file.ts';
@@ -203,7 +202,6 @@ async function* readPieces(
       if (fs.readSync(descriptor, piece, 0, piece.length, position) < piece.length)
         throw refusal(file, CHANGED);
       yield piece;
-      noteBufferGarbage(piece.length);
       if (isTurnOver()) await nextTurn();
     }
   } finally {

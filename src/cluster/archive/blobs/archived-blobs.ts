@@ -1,6 +1,5 @@
 import { must } from '../../../base/pure/assert.ts';
 import { hasCode, QuorliteError } from '../../../base/pure/errors.ts';
-import { noteBufferGarbage } from '../../../base/system/memory-watch.ts';
 import { GatheredChunks } from '../../../database/blobs/chunks.ts';
 import {
   blobBefore,
@@ -89,7 +88,6 @@ export class ArchivedBlobs {
       const whole = { from: 0, to: ref.length };
       const chunks = new GatheredChunks(ref, whole);
       chunks.take(files.read(ref.id, whole));
-      noteBufferGarbage(ref.length);
       const { missing } = chunks;
       if (missing === null && files.confirmedLength(ref.id) >= ref.length) return;
       if (missing !== null) {

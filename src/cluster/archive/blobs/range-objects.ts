@@ -10,7 +10,6 @@ import zlib from 'node:zlib';
 
 import { ByteReader, ByteWriter } from '../../../base/pure/bytes.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
-import { noteBufferGarbage } from '../../../base/system/memory-watch.ts';
 import { BLOB_BYTES_MAX, type BlobSpan, isBlobId } from '../../../database/blobs/format.ts';
 import { looksRandom } from '../../../database/state/zstd.ts';
 import type { OnObjectSize } from '../../objects/object-store.ts';
@@ -62,7 +61,6 @@ export async function writeRange(
   for (const { from, to } of holes) head.varint(from).varint(to);
   const content = isPacked ? await compress(bytes) : bytes;
   await store.put(name, Buffer.concat(store.encrypt([head.view(), content], name, random)));
-  noteBufferGarbage(bytes.length + content.length);
 }
 
 /** Downloads a range. @throws {QuorliteError} `corrupt`, `disk` */
@@ -76,7 +74,6 @@ export async function readRange(store: EncryptedStore, range: BlobRange): Promis
   const content = reader.raw(reader.left);
   const limit = { maxOutputLength: RANGE_BYTES_MAX };
   const bytes = isPacked ? zlib.zstdDecompressSync(content, limit) : content;
-  noteBufferGarbage(bytes.length + content.length);
   if (bytes.length === range.to - range.from) return { bytes, holes };
   throw new QuorliteError('corrupt', `the object ${name} has the wrong size`);
 }

@@ -3,7 +3,6 @@
 import { decodeText } from '../../../base/pure/bytes.ts';
 import { hasCode } from '../../../base/pure/errors.ts';
 import { nullIf } from '../../../base/system/failures.ts';
-import { noteBufferGarbage } from '../../../base/system/memory-watch.ts';
 import type { EncryptedStore } from '../encrypted-store.ts';
 import { labelOf, type Step, type Summary } from '../manifest.ts';
 import { decodeHeader } from '../objects.ts';
@@ -23,7 +22,6 @@ export async function examineObject(
   for (let reads = 0; reads < READS_MAX; reads++) {
     // The object may have expired. The next listing shows whether a needed one is missing.
     const bytes = await store.get(name).catch(nullIf('corrupt'));
-    if (bytes !== null) noteBufferGarbage(bytes.length);
     if (bytes !== null && !isIntact(store, name, bytes)) continue;
     store.altered.delete(name);
     return bytes;

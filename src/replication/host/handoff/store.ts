@@ -8,7 +8,6 @@ import { readWhatIsLeft } from '../../../base/disk/read-part.ts';
 import { parentOf, replaceFileSoon } from '../../../base/disk/replace-file.ts';
 import { directorySynced, type Task } from '../../../base/disk/task.ts';
 import type { GroupId } from '../../../base/pure/ids.ts';
-import { noteBufferGarbage } from '../../../base/system/memory-watch.ts';
 import type { Entry, Index } from '../../raft/entry.ts';
 import { entryBytes } from '../../raft/log.ts';
 import {
@@ -75,7 +74,6 @@ export class HandoffStore {
   /** Returns null if the file is damaged, unreadable or missing. */
   read(file: HandoffFile): EntryRun | null {
     const content = readWhatIsLeft(this.#disk, `${this.#path}/${handoffNameOf(file)}`);
-    noteBufferGarbage(content.length);
     return decodeHandoff(file, content);
   }
 
@@ -93,7 +91,6 @@ export class HandoffStore {
         bytes,
       };
       const content = encodeHandoff(group, part);
-      noteBufferGarbage(content.length);
       const name = handoffNameOf(file);
       try {
         this.#restoreFolder();

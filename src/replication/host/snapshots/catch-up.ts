@@ -2,7 +2,6 @@ import { NO_BYTES } from '../../../base/pure/bytes.ts';
 import { messageOf } from '../../../base/pure/errors.ts';
 import type { NodeId } from '../../../base/pure/ids.ts';
 import { RetryPauses } from '../../../base/pure/polling.ts';
-import { noteBufferGarbage } from '../../../base/system/memory-watch.ts';
 import type { Scope } from '../../../base/system/scope.ts';
 import type { SnapshotRequest } from '../../raft/effects.ts';
 import type { Index } from '../../raft/entry.ts';
@@ -121,7 +120,6 @@ export class CatchUp {
     const { mark, hash, size } = snapshot;
     const isLast = at.offset + bytes.length === size;
     transfer.isSent ||= isLast;
-    noteBufferGarbage(bytes.length);
     const { offset, hashes } = at;
     const content = hashes ? { bytes: NO_BYTES, patch: makePatch(bytes, hashes) } : { bytes };
     const body = encodePiece({ mark, hash, size, offset, nextBytes: this.#pieceBytes, ...content });

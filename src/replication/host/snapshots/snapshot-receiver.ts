@@ -2,7 +2,6 @@ import { NO_BYTES } from '../../../base/pure/bytes.ts';
 import { hasCode, messageOf } from '../../../base/pure/errors.ts';
 import type { GroupId } from '../../../base/pure/ids.ts';
 import { isOperational } from '../../../base/system/failures.ts';
-import { noteBufferGarbage } from '../../../base/system/memory-watch.ts';
 import type { Scope } from '../../../base/system/scope.ts';
 import type { PartialSnapshot } from '../../journal/partial-snapshot.ts';
 import type { Snapshot, SnapshotOffer } from '../../journal/snapshot-file.ts';
@@ -120,7 +119,6 @@ export class SnapshotReceiver {
       return;
     }
     if (bytes.length > 0) partial.append({ offset, bytes });
-    noteBufferGarbage(bytes.length);
     if (partial.isFull) this.#accept(partial, piece.mark, answer);
     else partial.whenSynced(() => answer(this.#askForNext(partial, nextBytes)));
   }
@@ -128,8 +126,6 @@ export class SnapshotReceiver {
   #askForNext({ offset }: PartialSnapshot, length: number): SnapshotAnswer {
     const basis = length === 0 ? null : this.#store.readBasis(this.#group, { offset, length });
     if (basis === null) return { kind: 'continue', offset };
-    // The basis is read once more for the patch.
-    noteBufferGarbage(2 * length);
     return { kind: 'continue', offset, hashes: pageHashesOf(basis) };
   }
 

@@ -6,7 +6,6 @@
 import { ByteWriter, encodeText, NO_BYTES } from '../../../base/pure/bytes.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import { Input, type Pieces } from '../../../base/system/input.ts';
-import { noteBufferGarbage } from '../../../base/system/memory-watch.ts';
 import { MODE } from '../../core/inode.ts';
 import { PAGE_BYTES, PIECE_BYTES } from '../../core/protocol.ts';
 import { usablePageCount } from '../../core/sqlite-format.ts';
@@ -124,7 +123,6 @@ export class UploadReader {
     const holeBytes = this.#hasHoles ? length - HOLE_FLAG : 0;
     if (holeBytes > 0 && holeBytes <= PIECE_BYTES) return holeOf(holeBytes);
     if (length > PIECE_BYTES) throw malformedUpload(`a frame has more than ${PIECE_BYTES} bytes`);
-    noteBufferGarbage(length);
     return await this.#take(length);
   }
 
