@@ -2,18 +2,21 @@
 
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 
 import { checkout } from '../../scripts/release/checkout.ts';
 import { ROOT } from '../../scripts/root.ts';
 import { must } from '../../src/base/pure/assert.ts';
+import type { VolumeStatus } from '../../src/volume/service/reports.ts';
 import type { Program } from '../cluster/program.ts';
+import { TURN_DATABASES, type TurnStep } from '../volume/turn-writer.ts';
 import { volumeTests } from '../volume/volume-test.ts';
 import { othersOf } from './0.4/machines.ts';
 import { archiveOf, assertEqualNodes, VOTERS } from './0.4/setup.ts';
 import * as machines from './0.5/machines.ts';
 import { PREVIOUS } from './releases.ts';
-import { Site } from './site.ts';
+import { address, Site } from './site.ts';
 
 const { activeMachine, describeExport, describeFolder, moveTo } = machines;
 
@@ -24,6 +27,14 @@ const LARGE_BYTES = 300_000;
 
 /** Without this pause, the client would use all CPU time while the test waits. */
 const UPLOAD_PAUSE_MS = 100;
+
+/** The application takes steps at this address, and syncs them before it answers. */
+const TURNS_AT = 15;
+
+const APPLICATION = `import '${machines.APPLICATION}';
+  import { serveTurns } from '${import.meta.resolve('../volume/turn-writer.ts')}';
+  const port = ${address(TURNS_AT).split(':')[1]};
+  serveTurns({ folder: 'data', port, syncs: true, isBusy: false });`;
 
 test(`a volume of ${PREVIOUS.version} is upgraded one node at a time, under load`, async () => {
   const old = await checkout(PREVIOUS.commit);
@@ -44,7 +55,9 @@ test(`a volume of ${PREVIOUS.version} is upgraded one node at a time, under load
   const restart = (n: number, signal: NodeJS.Signals, root: string): Promise<void> =>
     client.uploadDuring(end(n, signal).then(() => start(n, root)));
 
+  site.env['QUORLITE_DURABILITY'] = 'fsync';
   machines.install(site);
+  for (const n of VOTERS) writeFileSync(site.path(`machine${n}/application.mjs`), APPLICATION);
   await Promise.all(VOTERS.map((n) => start(n, old)));
   await client.uploadDuring(moveTo(site, 3));
   await restart(1, 'SIGTERM', ROOT);
@@ -59,7 +72,7 @@ test(`a volume of ${PREVIOUS.version} is upgraded one node at a time, under load
   await restart(3, 'SIGKILL', ROOT);
   await restart(await activeMachine(site), 'SIGKILL', ROOT);
 
-  for (const name of ['quorlite-volume-data', 'wal', 'delete'])
+  for (const name of ['quorlite-volume-data', 'wal', 'delete', ...TURN_DATABASES])
     await assertEqualNodes(site, name, VOTERS);
   const entries = await describeFolder(site.path(`machine${await activeMachine(site)}/data`));
   await site.eventually(async () =>
@@ -67,10 +80,14 @@ test(`a volume of ${PREVIOUS.version} is upgraded one node at a time, under load
   );
 });
 
-/** Uploads through the proxies of all nodes in turn. It repeats only uploads without an answer. */
+/**
+ * Uploads through the proxies of all nodes in turn, and asks the application itself for steps. It
+ * repeats only requests without an answer.
+ */
 class Client {
   readonly #site: Site;
   readonly #acknowledged: [name: string, hash: string][] = [];
+  readonly #steps: TurnStep[] = [];
   #requests = 0;
 
   constructor(site: Site) {
@@ -80,18 +97,41 @@ class Client {
   /** Uploads until `step` has ended. Each node's proxy must then serve all acknowledged uploads. */
   async uploadDuring(step: Promise<void>): Promise<void> {
     const ended = new AbortController();
-    const keepUploading = async (): Promise<void> => {
+    const repeat = async (request: () => Promise<void>): Promise<void> => {
       while (!ended.signal.aborted) {
-        await this.#upload();
+        await request();
         await pause(UPLOAD_PAUSE_MS);
       }
     };
-    await Promise.all([step.finally(() => ended.abort()), keepUploading()]);
+    const loads = [repeat(() => this.#upload()), repeat(() => this.#takeSteps())];
+    await Promise.all([step.finally(() => ended.abort()), ...loads]);
+    await this.#site.eventually(() => this.#assertFsync());
+    for (const taken of this.#steps.splice(0))
+      assert.deepEqual(await this.#askTurns(`GET /steps/${taken.number}`), taken);
     for (const n of VOTERS) {
       await this.#upload();
       const stored = await this.#site.eventually(() => this.#site.json(10 + n, 'GET /'));
       assert.deepEqual(stored, [this.#acknowledged, this.#acknowledged]);
     }
+  }
+
+  async #assertFsync(): Promise<void> {
+    const active = await activeMachine(this.#site);
+    const { volumes } = await this.#site.json<{ volumes: VolumeStatus[] }>(active, 'GET /volumes');
+    assert.equal(volumes[0]?.mount?.durability, 'fsync');
+  }
+
+  async #takeSteps(): Promise<void> {
+    this.#steps.push(await this.#askTurns('POST /steps'));
+  }
+
+  async #askTurns(line: string): Promise<TurnStep> {
+    const { status, text } = await this.#site.eventually(async () => {
+      const response = await this.#site.fetch(TURNS_AT, line);
+      return { status: response.status, text: await response.text() };
+    });
+    assert.equal(status, 200, text);
+    return JSON.parse(text) as TurnStep;
   }
 
   async #upload(): Promise<void> {

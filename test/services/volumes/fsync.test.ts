@@ -15,6 +15,7 @@ import { gitea } from './gitea.ts';
 import type { VolumeHosts } from './hosts.ts';
 import { postgresql, redis } from './stores.ts';
 import { hostsTest, inspectFiles } from './trial.ts';
+import { turns } from './turns.ts';
 
 /** The first four bring a kill and a cut for each protection. */
 const FAILOVERS = repetitions({ usual: 4, soak: 26 });
@@ -61,6 +62,8 @@ fsyncTest(
   },
   { sync: 'DELETE', proxy: 'WAL' },
 );
+
+fsyncTest({ ...turns, command: `${turns.command} ${SETTING}` }, { sync: 'sync', proxy: 'none' });
 
 /** Declares the test. A run leaves its figures beside the application. */
 function fsyncTest(application: Application, settings: Record<Protection, string>): void {

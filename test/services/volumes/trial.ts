@@ -39,15 +39,15 @@ export function hostsTest(
   test: { file: string; name: string; scenario: (hosts: VolumeHosts) => Promise<void> },
 ): void {
   const { name } = application;
-  assert.ok(
-    existsSync(installed(name, 'installed')),
-    `This test needs ${name}: test/services/volumes/install ${name}`,
-  );
   isolatedTest({
     ...test,
     own: 'processes',
     needs: `test -w /dev/fuse; sqlite3 -version; ${NETWORK_NEEDS}; ${DISK_NEEDS}`,
     scenario: async () => {
+      assert.ok(
+        existsSync(installed(name, 'installed')),
+        `This test needs ${name}: test/services/volumes/install ${name}`,
+      );
       await using disk = await PowerlessDisk.make(DISK_BYTES);
       await using hosts = new VolumeHosts(application, disk);
       const logOf = (): string =>
