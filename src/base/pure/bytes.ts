@@ -9,6 +9,10 @@ const textEncoder = new TextEncoder();
 const textDecoder = new TextDecoder('utf-8', { ignoreBOM: true });
 const TWO_32 = 4294967296;
 
+/** The number that a reader has taken last, and what a failed reader takes instead. */
+const NUMBER = new DataView(new ArrayBuffer(8));
+const ZERO = new DataView(new ArrayBuffer(8));
+
 /**
  * Up to this many bytes, copying in a loop is faster than `Uint8Array.set`. The measured break-even
  * point is between 40 and 60 bytes.
@@ -218,8 +222,6 @@ export class ByteWriter {
 /** Decodes values from bytes. On truncated input it sets `failed` instead of throwing. */
 export class ByteReader {
   readonly #bytes: Uint8Array;
-  /** Decodes multi-byte numbers. It is created on first use, because most inputs never need it. */
-  #view: DataView | null = null;
   #at: number;
   #failed = false;
 
@@ -253,29 +255,29 @@ export class ByteReader {
   }
 
   u16(): number {
-    return this.#take(2) ? this.#numbers().getUint16(this.#at - 2, true) : 0;
+    return this.#number(2).getUint16(0, true);
   }
 
   u32(): number {
-    return this.#take(4) ? this.#numbers().getUint32(this.#at - 4, true) : 0;
+    return this.#number(4).getUint32(0, true);
   }
 
   u53(): number {
-    if (!this.#take(8)) return 0;
-    const high = this.#numbers().getUint32(this.#at - 4, true);
+    const number = this.#number(8);
+    const high = number.getUint32(4, true);
     if (high >= 0x200000) {
       this.#failed = true;
       return 0;
     }
-    return high * TWO_32 + this.#numbers().getUint32(this.#at - 8, true);
+    return high * TWO_32 + number.getUint32(0, true);
   }
 
   i64(): bigint {
-    return this.#take(8) ? this.#numbers().getBigInt64(this.#at - 8, true) : 0n;
+    return this.#number(8).getBigInt64(0, true);
   }
 
   f64(): number {
-    return this.#take(8) ? this.#numbers().getFloat64(this.#at - 8, true) : 0;
+    return this.#number(8).getFloat64(0, true);
   }
 
   varint(): number {
@@ -316,11 +318,12 @@ export class ByteReader {
     return decodeText(this.blob());
   }
 
-  #numbers(): DataView {
-    if (this.#view !== null) return this.#view;
-    const { buffer, byteOffset, byteLength } = this.#bytes;
-    this.#view = new DataView(buffer, byteOffset, byteLength);
-    return this.#view;
+  /** Copies the next bytes to `NUMBER`, which is cheaper than a `DataView` for each input. */
+  #number(length: number): DataView {
+    if (!this.#take(length)) return ZERO;
+    const start = this.#at - length;
+    for (let at = 0; at < length; at++) NUMBER.setUint8(at, this.#bytes[start + at] ?? 0);
+    return NUMBER;
   }
 
   #take(length: number): boolean {

@@ -9,8 +9,14 @@ const YOUNG_BUFFERS_BYTES_MAX = 4_194_304;
 /** Measuring the buffers takes a few microseconds, so it is done at most this often. */
 const MEASURE_MS = 2;
 
+/** While the buffers hardly change, as with small requests, the pauses grow to this length. */
+const MEASURE_MS_MAX = 16;
+const STEADY_BYTES = YOUNG_BUFFERS_BYTES_MAX / 32;
+
 let gc: ((options: object) => void) | null = null;
 let measureAt = -Infinity;
+let pauseMs = MEASURE_MS;
+let measuredBytes = 0;
 /** The least size of this thread's buffers since `collectYoungBuffers` last collected. */
 let buffersBytesMin = Infinity;
 
@@ -22,8 +28,11 @@ let buffersBytesMin = Infinity;
 export function collectYoungBuffers(): void {
   const now = SYSTEM_CLOCK.now();
   if (now < measureAt) return;
-  measureAt = now + MEASURE_MS;
   const bytes = v8.getHeapStatistics().external_memory;
+  const isSteady = Math.abs(bytes - measuredBytes) < STEADY_BYTES;
+  measuredBytes = bytes;
+  pauseMs = isSteady ? Math.min(2 * pauseMs, MEASURE_MS_MAX) : MEASURE_MS;
+  measureAt = now + pauseMs;
   buffersBytesMin = Math.min(buffersBytesMin, bytes);
   if (bytes < buffersBytesMin + YOUNG_BUFFERS_BYTES_MAX) return;
   collectGarbage('minor');

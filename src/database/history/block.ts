@@ -117,16 +117,38 @@ export function payloadOf(block: Uint8Array): Uint8Array {
   return decompress(block.subarray(HEAD_BYTES), PAYLOAD_BYTES_MAX);
 }
 
+/** Collects copies of the entries that follow a state, in the form of a block's payload. */
+export class EntriesWriter {
+  /** The size of the entries themselves. */
+  dataBytes = 0;
+  readonly #from: Point;
+  readonly #payload: ByteWriter;
+  #lastIndex: Index;
+
+  /** `entries` are the first ones. */
+  constructor(from: Point, entries: readonly KeptEntry[]) {
+    this.#from = from;
+    this.#payload = new ByteWriter(entries.reduce((sum, { data }) => sum + data.length + 8, 16));
+    this.#lastIndex = from.index;
+    for (const entry of entries) this.add(entry);
+  }
+
+  add({ index, data }: KeptEntry): void {
+    this.#payload.varint(index - this.#lastIndex).blob(data);
+    this.#lastIndex = index;
+    this.dataBytes += data.length;
+  }
+
+  /** Returns the block. `to` is the state after the last entry. */
+  encode(to: Point): Uint8Array {
+    const from = { ...this.#from, pageCount: 0, sum: 0 };
+    return encodeBlock({ kind: 'entries', from, to }, this.#payload.view());
+  }
+}
+
 /** Encodes the entries that lead from one state to another. */
 export function encodeEntries(from: Point, to: Point, entries: readonly KeptEntry[]): Uint8Array {
-  const writer = new ByteWriter(entries.reduce((sum, { data }) => sum + data.length + 8, 16));
-  let previous = from.index;
-  for (const { index, data } of entries) {
-    writer.varint(index - previous).blob(data);
-    previous = index;
-  }
-  const start = { ...from, pageCount: 0, sum: 0 };
-  return encodeBlock({ kind: 'entries', from: start, to }, writer.view());
+  return new EntriesWriter(from, entries).encode(to);
 }
 
 /** Returns the entries of an intact block. */

@@ -11,9 +11,8 @@ import {
   BLOCK_BYTES,
   type Checkpoint,
   encodeBlock,
-  encodeEntries,
+  EntriesWriter,
   type KeptEntry,
-  type Point,
 } from './block.ts';
 import type { HistoryFile } from './history-file.ts';
 import type { HistoryStore } from './store.ts';
@@ -21,8 +20,8 @@ import type { HistoryStore } from './store.ts';
 /** How many pages are compared in one turn of the event loop. They fill at most one block. */
 const PAGES_PER_TURN = BLOCK_BYTES / PAGE_BYTES;
 
-/** The objects of a waiting entry take about this much memory. */
-const ENTRY_OVERHEAD_BYTES = 320;
+/** A waiting entry has a head of about this size, in a buffer that may be half empty. */
+const ENTRY_HEAD_BYTES = 8;
 
 /** A database as of its last checkpoint. */
 export interface SavedPages extends BaseFile {
@@ -48,10 +47,8 @@ export class Recorder {
   readonly #store: HistoryStore;
   /** Keeps one sync from skipping a file that another has only begun to sync. */
   readonly #syncing: TaskMutex;
-  /** The state before the entries in `#pending`. */
-  #flushed: Point;
-  #pending: KeptEntry[] = [];
-  #bytes = 0;
+  /** The entries of the next block. Views would keep buffers that the log has given up. */
+  #pending: EntriesWriter | null = null;
   /** Where the first entries after the last checkpoint went. */
   #firstUnsaved: HistoryFile | 'unwritten' | 'nowhere' = 'unwritten';
 
@@ -59,7 +56,6 @@ export class Recorder {
     [this.#store, this.group, this.main] = [store, group, main];
     this.#syncing = new TaskMutex(store.options.clock);
     this.last = stateOf(main.mark).start;
-    this.#flushed = this.last;
     main.beforeChange = (change) => this.#save(change);
   }
 
@@ -79,13 +75,11 @@ export class Recorder {
     const isUrgent = state.header !== this.last.header;
     // The first entry gets a block of its own, which tells when the history begins.
     const isFirst = this.last.index === 0;
-    this.#bytes += entry.data.length;
-    const isDue = this.#bytes >= BLOCK_BYTES || isUrgent || isFirst;
-    // A view would keep a buffer in memory that the log has given up.
-    this.#pending.push(isDue ? entry : { index: entry.index, data: new Uint8Array(entry.data) });
+    if (this.#pending === null) this.#pending = new EntriesWriter(this.last, [entry]);
+    else this.#pending.add(entry);
     this.last = state;
-    if (isDue) this.flush();
-    else this.#store.unflushed.add(this, entry.data.length + ENTRY_OVERHEAD_BYTES);
+    if (this.#pending.dataBytes >= BLOCK_BYTES || isUrgent || isFirst) this.flush();
+    else this.#store.unflushed.add(this, 2 * (entry.data.length + ENTRY_HEAD_BYTES));
     // The log is deleted next, and no checkpoint comes before that.
     if (isUrgent && state.header?.isSealed === true) this.sealSynced = finished(this.#sync());
   }
@@ -93,17 +87,16 @@ export class Recorder {
   /** Continues after a snapshot has replaced the database. */
   begin(state: State): void {
     this.flush();
-    [this.last, this.#flushed] = [state, state];
+    this.last = state;
   }
 
   /** Writes the waiting entries to the store, without a sync. */
   flush(): void {
-    const [entries, from] = [this.#pending, this.#flushed];
-    if (entries.length === 0) return;
-    [this.#pending, this.#bytes, this.#flushed] = [[], 0, this.last];
+    const entries = this.#pending;
+    if (entries === null) return;
+    this.#pending = null;
     this.#store.unflushed.remove(this);
-    if (this.#store.records(this.group))
-      this.#store.append(this.group, encodeEntries(from, this.last, entries));
+    if (this.#store.records(this.group)) this.#store.append(this.group, entries.encode(this.last));
     if (this.#firstUnsaved !== 'unwritten') return;
     const newest = this.#store.filesOf(this.group).findLast(({ segment }) => segment === null);
     this.#firstUnsaved = newest ?? 'nowhere';

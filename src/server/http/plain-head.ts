@@ -33,6 +33,11 @@ export interface PlainHead {
   readonly bodyBytes: number;
 }
 
+/** A parsed request line. Its `text` ends with CRLF. */
+interface RequestLine extends Pick<PlainHead, 'method' | 'target'> {
+  readonly text: string;
+}
+
 /** The header values that the server uses. */
 interface Fields {
   readonly sender: Sender;
@@ -75,6 +80,9 @@ const REMEMBERED_LENGTH_MAX = 512;
 
 const remembered = new Recent<Fields>(REMEMBERED_MAX);
 
+/** Most POST requests have the line of the previous one. */
+let lastLine: RequestLine | null = null;
+
 /**
  * Parses the request line and headers at the start of `bytes`. Returns null if they are incomplete,
  * or if the request is not simple enough for the fast path.
@@ -82,18 +90,18 @@ const remembered = new Recent<Fields>(REMEMBERED_MAX);
 export function parsePlainHead(bytes: Buffer, headBytesMax: number): PlainHead | null {
   const length = bytes.length <= SHORT_BYTES ? bytes.length : bytes.indexOf(END) + END.length;
   const text = bytes.toString('latin1', 0, Math.min(length, headBytesMax));
-  LINE.lastIndex = 0;
-  if (!LINE.test(text)) return null;
-  const start = LINE.lastIndex;
+  const line = requestLineOf(text);
+  if (line === null) return null;
+  const { method, target } = line;
+  const start = line.text.length;
   const end = text.indexOf(END, start);
   const fields = end < 0 ? null : fieldsOf(text.slice(start, end));
   if (fields === null) return null;
-  const method = text.startsWith('GET') ? 'GET' : 'POST';
   // Leave a POST without Content-Length, or a GET with one, to Node's server.
   if ((fields.contentLength !== null) !== (method === 'POST')) return null;
   return {
     method,
-    target: parseTarget(text.slice(method.length + 1, start - VERSION.length - 2)),
+    target,
     sender: fields.sender,
     contentType: fields.contentType,
     level: fields.level,
@@ -104,6 +112,17 @@ export function parsePlainHead(bytes: Buffer, headBytesMax: number): PlainHead |
     headBytes: end + END.length,
     bodyBytes: fields.contentLength ?? 0,
   };
+}
+
+function requestLineOf(head: string): RequestLine | null {
+  if (lastLine !== null && head.startsWith(lastLine.text)) return lastLine;
+  LINE.lastIndex = 0;
+  if (!LINE.test(head)) return null;
+  const text = head.slice(0, LINE.lastIndex);
+  const method = text.startsWith('GET') ? 'GET' : 'POST';
+  const target = parseTarget(text.slice(method.length + 1, -VERSION.length - 2));
+  lastLine = { text, method, target };
+  return lastLine;
 }
 
 function fieldsOf(text: string): Fields | null {

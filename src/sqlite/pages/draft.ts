@@ -36,9 +36,9 @@ export class Draft {
    */
   #keptPages = 0;
   /** The changed pages that remain to be encoded into a log entry, highest page number first. */
-  readonly #unfinished: number[] = [];
+  #unfinished: number[] = [];
   /** The pages that were encoded into the most recent log entry. */
-  readonly #finished: number[] = [];
+  #finished: number[] = [];
   /**
    * Number of page writes that failed. After a failure the pending changes may be inconsistent,
    * because the writes of SQLite's rollback can fail too.
@@ -59,8 +59,8 @@ export class Draft {
   restart(pageCount: number): void {
     for (const slot of this.#changed.values()) this.#slots.free(slot);
     this.#changed.clear();
-    this.#unfinished.length = 0;
-    this.#finished.length = 0;
+    this.#unfinished = [];
+    this.#finished = [];
     this.#failures = 0;
     this.#keptPages = pageCount;
     this.pageCount = pageCount;
@@ -168,7 +168,7 @@ export class Draft {
       take(page, this.slotOf(page));
       this.#changed.delete(page);
     }
-    this.#finished.length = 0;
+    this.#finished = [];
     if (this.#unfinished.length === 0) this.#keptPages = this.pageCount;
   }
 

@@ -186,8 +186,9 @@ export class PageVersions {
       this.#draft.size === 0,
       () => `Cannot apply log entry ${version}: this node has changes that are not yet in the log`,
     );
-    const malformed = `Cannot apply entry ${version}: its body is malformed`;
-    if (!isBody(body, this.pageCount)) throw new QuorliteError('corrupt', malformed);
+    const malformed = (): QuorliteError =>
+      new QuorliteError('corrupt', `Cannot apply entry ${version}: its body is malformed`);
+    if (!isBody(body, this.pageCount)) throw malformed();
     const draft = this.#draft;
     const reader = new BodyReader(body);
     try {
@@ -197,9 +198,7 @@ export class PageVersions {
         reader.apply(this.#slots.bytes, start);
       }
       const first = draft.slotOf(1);
-      if (first !== 0 && this.#pageCountIn(first) > PAGES_MAX) {
-        throw new QuorliteError('corrupt', malformed);
-      }
+      if (first !== 0 && this.#pageCountIn(first) > PAGES_MAX) throw malformed();
     } catch (error) {
       draft.restart(this.pageCount);
       throw error;
