@@ -9,8 +9,8 @@ import { Volume } from '../../src/volume/core/volume.ts';
 import { FuseCalls } from '../../src/volume/fuse/calls.ts';
 import { FuseRequest } from '../../src/volume/fuse/messages.ts';
 import { Randomness, STREAM } from '../common/random.ts';
-import { memoryScratch } from './kernel.ts';
 import { MemoryStore } from './memory-store.suite.ts';
+import { memoryScratch } from './scratch.ts';
 
 const OPCODE = {
   lookup: 1,

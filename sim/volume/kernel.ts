@@ -6,13 +6,16 @@ import { holdOf, lastAfter } from '../../src/volume/core/holds.ts';
 import { FileError, MODE } from '../../src/volume/core/inode.ts';
 import type { ListedEntry } from '../../src/volume/core/listing.ts';
 import type { FileHandle } from '../../src/volume/core/open-files.ts';
-import type { Scratch, VolumePorts } from '../../src/volume/core/ports.ts';
+import type { VolumePorts } from '../../src/volume/core/ports.ts';
 import {
   type Answers,
   type Attributes,
   type InodeNumber,
   type Message,
+  PAGE_BYTES,
+  type Pause,
   PIECE_BYTES,
+  type Question,
   ROOT,
   type Steps,
   type StoreRequest,
@@ -21,10 +24,14 @@ import {
 import { type EntryName, Volume } from '../../src/volume/core/volume.ts';
 import type { VolumeStore } from '../../src/volume/store/store.ts';
 import { Content, type FileCall, type Folder, madeBy, type ModelInode } from './folder.ts';
+import { memoryScratch } from './scratch.ts';
 import { modelXattrsOf, xattrChangeOf } from './xattrs.ts';
 
 /** The store of a volume, as a mount uses it. */
-export type StorePort = Pick<VolumeStore, 'handle' | 'holdReply'>;
+export type StorePort = Pick<VolumeStore, 'handle' | 'holdReply' | 'useScratch'>;
+
+/** Runs in a pause of a call. */
+type PauseHook = (volume: Volume, pause: Pause) => Promise<void>;
 
 /** The answers of a store whose disks never fill. */
 export const AMPLE: Pick<Answers, 'room' | 'space'> = {
@@ -46,10 +53,11 @@ export class SimulatedKernel {
   /** If set, a call that gets `ENOSPC` is repeated when this resolves. */
   onNoSpace: (() => Promise<void>) | null = null;
   /** If set, it is called in each pause that lets other calls run, and may make such calls. */
-  onPause: ((volume: Volume) => Promise<void>) | null = null;
+  onPause: PauseHook | null = null;
   readonly #limits: VolumeStart['limits'];
   readonly #volume: Volume;
   readonly #store: StorePort;
+  readonly #scratch: VolumePorts['scratch'];
   readonly #handles = new Map<number, { ino: InodeNumber; handle: FileHandle }>();
   /** The inodes that the current call has looked up. */
   #known: InodeNumber[] = [];
@@ -58,12 +66,12 @@ export class SimulatedKernel {
   constructor(store: StorePort, start: VolumeStart, ports: VolumePorts | VolumePorts['nowNs']) {
     this.#store = store;
     this.#limits = start.limits;
-    this.#volume = new Volume(
-      start,
+    const all =
       typeof ports === 'function'
         ? { scratch: memoryScratch(), excluded: null, nowNs: ports }
-        : ports,
-    );
+        : ports;
+    this.#scratch = all.scratch;
+    this.#volume = new Volume(start, all);
   }
 
   /** Resolves when the call returns, with the bytes of a read. */
@@ -132,6 +140,7 @@ export class SimulatedKernel {
     let step = steps.next();
     while (step.done !== true) {
       if (step.value.kind !== 'question') last = lastAfter(last, step.value);
+      else if (givesWay(step.value.question)) last = null;
       step = steps.next(await this.#pass(step.value));
     }
     const outcome = step.value;
@@ -144,17 +153,22 @@ export class SimulatedKernel {
   #pass(request: StoreRequest): Promise<unknown> {
     const question = request.kind === 'question' ? request.question : null;
     if (question?.kind === 'limits') return Promise.resolve(this.#limits);
+    if (question?.kind === 'stage')
+      this.#store.useScratch((places) =>
+        [...places].map(({ ino, position }) =>
+          this.#scratch.read(ino, { position, length: PAGE_BYTES }),
+        ),
+      );
     const handle = () => this.#store.handle(structuredClone(request));
-    const mayOverlap = question?.kind === 'pause' && question.ino !== null;
-    return mayOverlap && this.onPause !== null
-      ? this.#interleave(this.onPause).then(handle)
+    return question !== null && givesWay(question) && this.onPause !== null
+      ? this.#interleave(this.onPause, question).then(handle)
       : handle();
   }
 
-  async #interleave(others: (volume: Volume) => Promise<void>): Promise<void> {
+  async #interleave(others: PauseHook, pause: Pause): Promise<void> {
     const known = this.#known.splice(0);
     this.onPause = null;
-    await others(this.#volume);
+    await others(this.#volume, pause);
     this.onPause = others;
     this.#known.push(...known);
   }
@@ -302,18 +316,11 @@ export class SimulatedKernel {
   }
 }
 
-function isDirectory({ mode }: Pick<Attributes, 'mode'>): boolean {
-  return (mode & MODE.type) === MODE.directory;
+/** Whether other calls may run before the answer. */
+function givesWay(question: Question): question is Pause & { readonly ino: InodeNumber } {
+  return question.kind === 'pause' && question.ino !== null;
 }
 
-/** Returns scratch files that live in memory. */
-export function memoryScratch(): Scratch {
-  const files = new Map<InodeNumber, Content>();
-  const contentOf = (ino: InodeNumber): Content => files.get(ino) ?? new Content();
-  return {
-    read: (ino, { position, length }) => contentOf(ino).readPadded(position, length),
-    write: (ino, position, data) => void files.set(ino, contentOf(ino).written(position, data)),
-    resize: (ino, size) => void files.set(ino, contentOf(ino).resized(size)),
-    remove: (ino) => void files.delete(ino),
-  };
+function isDirectory({ mode }: Pick<Attributes, 'mode'>): boolean {
+  return (mode & MODE.type) === MODE.directory;
 }

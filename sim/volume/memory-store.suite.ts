@@ -18,6 +18,7 @@ import {
 } from '../../src/volume/core/protocol.ts';
 import { statedBytes } from '../../src/volume/core/sqlite-format.ts';
 import { NO_XATTRS, xattrBytesOf, type Xattrs } from '../../src/volume/core/xattrs.ts';
+import { LentPart, type ReadLentPages } from '../../src/volume/tables/lent-part.ts';
 import { volumeLimits } from '../../src/volume/tables/limits.ts';
 import { Content } from './folder.ts';
 import { AMPLE } from './kernel.ts';
@@ -57,6 +58,7 @@ export class MemoryStore {
   readonly #staged = new Map<string, StagedPages[]>();
   #filled = new Content();
   #starts = 0;
+  #readPages: ReadLentPages | null = null;
 
   /** Begins a tenure, after a failure that `survivors` of the queued messages have survived. */
   start(survivors: (queued: number) => number): VolumeStart {
@@ -92,9 +94,13 @@ export class MemoryStore {
     if (request.kind === 'question') return Promise.resolve(this.#answer(request.question));
     if (this.lifetime-- <= 0) throw new Crash();
     this.seen.push(request.kind);
-    if (request.kind === 'commit') this.#queueStaged(request);
+    if (request.kind === 'commit' && request.numbers.length > 0) this.#staged.delete(request.token);
     this.#queue.push(request);
     return Promise.resolve();
+  }
+
+  useScratch(readPages: ReadLentPages): void {
+    this.#readPages = readPages;
   }
 
   holdReply(until: HoldKind): Promise<void> {
@@ -110,13 +116,18 @@ export class MemoryStore {
     return Promise.resolve();
   }
 
-  #queueStaged(commit: Extract<Message, { kind: 'commit' }>): void {
+  /** Reads the staged pages as late as a new leader may need them. */
+  #takeStaged(commit: Extract<Message, { kind: 'commit' }>): void {
     const parts = this.#staged.get(commit.token);
     this.#staged.delete(commit.token);
-    if (commit.numbers.length > 0) return;
-    assert.ok(parts !== undefined, 'a commit has no pages');
-    for (const { numbers, data } of parts)
-      this.#queue.push({ ...commit, numbers, data, isLast: false });
+    assert.ok(parts !== undefined && this.#readPages !== null, 'a commit has no pages');
+    for (const part of parts) {
+      const bytes = new LentPart(part, this.#readPages).read();
+      for (const [at, page] of part.numbers.entries()) {
+        const data = bytes.subarray(at * (4 + PAGE_BYTES) + 4);
+        this.#commit.push({ ...commit, numbers: [page], data });
+      }
+    }
   }
 
   #stage(part: StagedPages): null {
@@ -128,6 +139,7 @@ export class MemoryStore {
   #answer(question: Question): unknown {
     assert.ok(question.kind !== 'turn' && question.kind !== 'limits');
     if (question.kind === 'stage') return this.#stage(question);
+    if (question.kind === 'pause' && question.awaits === 'commit') this.#drain();
     if (question.kind === 'pause') return null;
     if (question.kind === 'room' || question.kind === 'space') return AMPLE[question.kind];
     if (question.kind === 'extent' || question.kind === 'seek') return null;
@@ -165,6 +177,7 @@ export class MemoryStore {
         this.#filled = this.#filled.written(this.#filled.size, message.data);
       if (message.kind === 'fill' && message.isLast)
         this.#contents.set(message.token, this.#filled);
+      if (message.kind === 'commit' && message.numbers.length === 0) this.#takeStaged(message);
       if (message.kind === 'commit') this.#commit.push(message);
       if (message.kind === 'commit' && message.isLast) this.#endCommit(message.token);
     }

@@ -83,6 +83,11 @@ export class OutageStore {
     return await queue.room();
   }
 
+  /** Its limits let no commit be staged. */
+  useScratch(): never {
+    throw new Error('A commit was staged');
+  }
+
   holdReply(until: HoldKind): Promise<void> {
     if (until !== 'pace') this.waits++;
     return this.#queue.holdReply(until);

@@ -6,9 +6,10 @@ import type { Draw } from '../common/random.ts';
 import { FileProgram } from './file-program.ts';
 import { after, type FileCall, type Folder, inodeAt } from './folder.ts';
 import { FsyncPromise } from './fsync-promise.ts';
-import { memoryScratch, SimulatedKernel, type StorePort } from './kernel.ts';
+import { SimulatedKernel, type StorePort } from './kernel.ts';
 import type { VolumeModel } from './model.ts';
 import { type RecordedCall, Recording } from './recording.ts';
+import { memoryScratch } from './scratch.ts';
 import { type SqliteHabits, SqliteProgram } from './sqlite-program.ts';
 
 /** What the programs of one tenure run on. */
@@ -125,9 +126,17 @@ export class Programs {
     recording.folder = before;
     for (const recorded of recording.calls.splice(0)) {
       const moved = { ...recorded, folder: after(this.folder, recorded.call) };
-      this.#kernel.onPause = async () => {
+      let hasCommitted = false;
+      this.#kernel.onPause = async (_, { awaits }) => {
+        // The other calls take effect before this call, or after its commit.
+        hasCommitted ||= awaits === 'commit';
+        if (hasCommitted) recording.folder = moved.folder;
         this.#reached = this.folder;
         await other();
+        if (hasCommitted) {
+          moved.folder = this.folder;
+          return;
+        }
         moved.folder = after(this.folder, moved.call);
         this.#onCall(moved);
       };

@@ -8,6 +8,7 @@ import type { HoldKind } from '../../../src/volume/core/holds.ts';
 import type { StoreRequest } from '../../../src/volume/core/protocol.ts';
 import { ReturnedMessages } from '../../../src/volume/fuse/returned-messages.ts';
 import type { VolumeStore } from '../../../src/volume/store/store.ts';
+import type { ReadLentPages } from '../../../src/volume/tables/lent-part.ts';
 import type { StorePort } from '../../volume/kernel.ts';
 import type { GatedAnswer } from '../../volume/model.ts';
 import type { ProgramParts } from '../../volume/programs.ts';
@@ -60,6 +61,10 @@ export class GatedMount implements StorePort {
     this.#socket.push(handled);
     if (isQuestion) return await handled;
     return this.#socket.length > SOCKET_MESSAGES_MAX ? await this.#socket[0] : undefined;
+  }
+
+  useScratch(readPages: ReadLentPages): void {
+    this.#parts.store.useScratch(readPages);
   }
 
   async holdReply(until: HoldKind): Promise<void> {

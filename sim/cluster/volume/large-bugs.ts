@@ -52,6 +52,12 @@ export const LARGE_COMMIT_BUGS: Readonly<Record<string, Bug>> = {
       ],
     ],
   },
+  'large commit: its scratch files change before a majority has it': {
+    story: 'volume/large-brief',
+    edits: [
+      ['volume/core/commit-finder.ts', "if (way === 'staged') yield* this.#pause('commit');", ''],
+    ],
+  },
   'large commit: it gets no position': {
     story: 'volume/large-past',
     seed: 2,

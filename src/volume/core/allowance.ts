@@ -11,9 +11,6 @@ const VALID_IN_SAVE_NS = VALID_NS + 2_000_000_000n;
 /** An answer is used for this part of its room, because other volumes get the same answer. */
 const SHARE = 1 / 8;
 
-/** A page takes space in a scratch file or a copy, in the log, and in its database's file. */
-export const PAGE_COPIES = 3;
-
 /**
  * The disk space that calls may take. The store cannot refuse a message, so a call must get its
  * room before it changes anything. Only a new answer of the store refuses a call.

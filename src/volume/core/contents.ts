@@ -85,7 +85,7 @@ export class Contents {
   *write(inode: Inode, position: number, data: Uint8Array): Steps {
     const { outbox, scratch } = this.#context;
     const finder = this.finderOf(inode);
-    if (finder !== null) yield* finder.main.write(position, data);
+    if (finder !== null) yield* finder.writeMain(position, data);
     else if (inode.home !== 'store') scratch.write(inode.ino, position, data);
     else outbox.add({ kind: 'write', ino: inode.ino, position, data });
     if (position < HEADER_BYTES)

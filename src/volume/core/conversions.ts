@@ -5,7 +5,6 @@
  * store.
  */
 
-import { PAGE_COPIES } from './allowance.ts';
 import { CommitFinder } from './commit-finder.ts';
 import { type Contents, hasBlocks } from './contents.ts';
 import type { VolumeContext } from './context.ts';
@@ -20,6 +19,7 @@ import {
   usablePageCount,
   WAL,
 } from './sqlite-format.ts';
+import { PAGE_COPIES } from './staged-pages.ts';
 import type { Tree } from './tree.ts';
 
 /** The database to which a journal or a WAL belongs. */

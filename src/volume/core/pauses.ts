@@ -49,7 +49,7 @@ export class Pauses {
   }
 
   /** See `Pause`. */
-  *pause(database: PausingDatabase, until: Pick<Pause, 'token' | 'partsMax'>): Steps {
+  *pause(database: PausingDatabase, until: Pick<Pause, 'token' | 'awaits'>): Steps {
     const allowed = this.#allowed;
     if (allowed?.database !== database || !this.#outbox.isEmpty)
       return void (yield* ask({ kind: 'pause', ...until, ino: null }));

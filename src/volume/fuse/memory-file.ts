@@ -25,10 +25,13 @@ export class MemoryFile {
     return Math.max(end, CAPACITY_LEAST, Math.ceil(1.5 * this.capacity));
   }
 
-  read({ position, length }: ByteRange): Uint8Array {
+  /** Returns bytes that are valid until the next change. */
+  view({ position, length }: ByteRange): Uint8Array {
+    if (position + length <= this.capacity)
+      return this.#bytes.subarray(position, position + length);
     const bytes = Buffer.allocUnsafe(length);
     const count = position < this.capacity ? this.#bytes.copy(bytes, 0, position) : 0;
-    return count === length ? bytes : bytes.fill(0, count);
+    return bytes.fill(0, count);
   }
 
   write(position: number, data: Uint8Array): void {

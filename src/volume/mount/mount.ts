@@ -23,6 +23,7 @@ import {
   waitRuleOf,
 } from '../fuse/channel.ts';
 import { fusermounting } from '../fuse/fusermount.ts';
+import { readLentPages } from '../fuse/lent-pages.ts';
 import { WaitModeFile } from '../fuse/wait-mode-file.ts';
 import type { VolumeStore } from '../store/store.ts';
 import { enterNamespacesOf, makeNamespaces, type MountSetup } from './mount-setup.ts';
@@ -192,6 +193,7 @@ export class Mount {
       const store = storeNamed(stores, volume.name);
       const { requests, replies } = descriptorsOf(index);
       store.ended.addEventListener('abort', () => this.#scope.stop(store.ended.reason));
+      store.useScratch((places) => readLentPages(volume.scratch, places));
       const relay = new MountRelay({
         store,
         storeOf: (name) => storeNamed(stores, name),

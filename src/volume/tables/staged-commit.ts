@@ -1,20 +1,19 @@
 /**
  * Replicates the pages of a large commit beside the volume's other transactions. They enter the log
  * of their database as a transaction that stays open, so only its last entry needs a place in the
- * volume's order. A temporary file keeps them, because a new leader discards that transaction.
+ * volume's order. A new leader discards that transaction, so each attempt reads the pages from the
+ * mount's scratch files. It does so only while the mount keeps them unchanged; see `StagedPages`.
  */
 
-import { Spool } from '../../base/disk/spool.ts';
 import { must } from '../../base/pure/assert.ts';
 import { NO_BYTES } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
-import { hexadecimal } from '../../base/pure/prng.ts';
-import type { SpooledBytes } from '../../base/pure/spooled.ts';
 import { markHandled } from '../../base/system/failures.ts';
 import type { Scope } from '../../base/system/scope.ts';
 import { within } from '../../base/system/waiting.ts';
 import { isAligned } from '../../cluster/catalog/records.ts';
 import { type CommitPart, persist, type TenureParts, type VolumeGroup } from './group.ts';
+import type { LentPart } from './lent-part.ts';
 
 /** A program can die between staging and commit. The transaction is rolled back after this long. */
 const IDLE_MS = 60_000;
@@ -30,16 +29,15 @@ export interface StagedCommitOptions {
   readonly scope: Scope;
 }
 
-/** One large commit. Call `add` for each part, and then `commit` or `discard`. */
+/** One large commit. Call `add` for each part, `finishParts`, and then `commit` or `discard`. */
 export class StagedCommit {
   readonly #parts: TenureParts;
   readonly #scope: Scope;
-  readonly #spool: Spool;
-  /** Each part stays in memory until it is first sent. */
-  readonly #pages: (Uint8Array | SpooledBytes)[] = [];
+  readonly #pages: LentPart[] = [];
   /** How many of them the current attempt has replicated. */
   #sent = 0;
-  #isDecided = false;
+  /** While the commit is `open`, the program runs, and may change the scratch files. */
+  #state: 'staging' | 'open' | 'decided' = 'staging';
   /** How many calls of `shorten` wait. */
   #waiting = 0;
   #changedAt: number;
@@ -47,18 +45,15 @@ export class StagedCommit {
   readonly #done: Promise<void>;
 
   constructor(parts: TenureParts, { group, scope }: StagedCommitOptions) {
-    const { disk, directory, random } = parts.node.uploads;
     this.#scope = scope.child();
     this.#parts = { ...parts, signal: this.#scope.signal };
-    this.#spool = new Spool(disk, `${directory}/upload-${hexadecimal(random, 16)}-commit`);
     this.#changedAt = parts.clock.now();
     this.#scope.onStop(() => this.#onChange());
     this.#done = this.#run(group, scope);
     markHandled(this.#done);
   }
 
-  /** Takes pages in the form of `PagePart.pages`. */
-  add(pages: Uint8Array): void {
+  add(pages: LentPart): void {
     this.#pages.push(pages);
     this.#onChange();
   }
@@ -73,9 +68,15 @@ export class StagedCommit {
     this.#waiting--;
   }
 
+  /** Resolves when a majority has all parts. From then on, none is read before `commit`. */
+  async finishParts(): Promise<void> {
+    await this.shorten(0);
+    this.#state = 'open';
+  }
+
   /** Resolves when a majority has the commit. */
   commit(): Promise<void> {
-    this.#isDecided = true;
+    this.#state = 'decided';
     this.#onChange();
     return this.#done;
   }
@@ -85,7 +86,6 @@ export class StagedCommit {
   }
 
   async #run(opening: Promise<VolumeGroup>, tenure: Scope): Promise<void> {
-    using _spool = this.#spool;
     try {
       const group = await opening;
       await persist(this.#parts, () => this.#attempt(group));
@@ -104,13 +104,14 @@ export class StagedCommit {
   }
 
   async *#partsInOrder(group: VolumeGroup): AsyncGenerator<CommitPart> {
-    while (!this.#isDecided || this.#sent < this.#pages.length) {
+    while (this.#state !== 'decided' || this.#sent < this.#pages.length) {
       this.#scope.signal.throwIfAborted();
       if (this.#mustGiveWay(group))
         throw new QuorliteError('transaction-ended', 'the staged pages were discarded');
-      if (this.#sent === this.#pages.length) await this.#nextChange();
+      if (this.#state === 'open' || this.#sent === this.#pages.length) await this.#nextChange();
       else {
-        yield { pages: await this.#nextPages(), isLast: false };
+        const part = must(this.#pages[this.#sent], () => `No part follows the first ${this.#sent}`);
+        yield { pages: part.read(), isLast: false };
         this.#sent++;
         this.#onChange();
       }
@@ -119,21 +120,12 @@ export class StagedCommit {
     yield { pages: NO_BYTES, isLast: true };
   }
 
-  async #nextPages(): Promise<Uint8Array> {
-    const pages = must(this.#pages[this.#sent], () => `No part follows the first ${this.#sent}`);
-    if ('release' in pages) return pages.read();
-    this.#pages[this.#sent] = await persist(this.#parts, () =>
-      Promise.resolve(this.#spool.add(pages)),
-    );
-    return pages;
-  }
-
   /**
    * The open transaction keeps new headers out of the log. A rename waits for its header, and the
    * commit may in turn wait for that rename.
    */
   #mustGiveWay({ id }: VolumeGroup): boolean {
-    if (this.#isDecided) return false;
+    if (this.#state === 'decided') return false;
     const { agent, clock } = this.#parts;
     const record = agent.catalog.databases.get(id);
     const isIdle = this.#waiting === 0 && clock.now() - this.#changedAt > IDLE_MS;

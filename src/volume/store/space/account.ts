@@ -143,8 +143,8 @@ export class SpaceAccount {
     this.#deleted.bytes = Math.max(0, this.#deleted.bytes - bytes);
   }
 
-  onStaged({ token, data, bookedBytes }: StagedPages): void {
-    this.onSent(data.length);
+  onStaged({ token, numbers, bookedBytes }: StagedPages): void {
+    this.onSent(numbers.length * PAGE_BYTES);
     if (bookedBytes === 0) this.#bookings.delete(token);
     else this.#bookings.set(token, bookedBytes);
   }

@@ -1,0 +1,60 @@
+/** How the node reads the pages that a mount has lent it for a staged commit. */
+
+import fs from 'node:fs';
+
+import { isOutOfFiles } from '../../base/disk/out-of-files.ts';
+import { assert } from '../../base/pure/assert.ts';
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { type InodeNumber, PAGE_BYTES, type PagePlace } from '../core/protocol.ts';
+import { BufferedFile, type RawFile } from './buffered-file.ts';
+
+const WINDOW_BYTES = 262_144;
+
+/** A link must not lead the node to another file, and a pipe must not block it. */
+const FLAGS = fs.constants.O_RDONLY | fs.constants.O_NOFOLLOW | fs.constants.O_NONBLOCK;
+
+/** Returns the path of a scratch file. The mount names only the number, and never a path. */
+export function scratchPathOf(directory: string, ino: InodeNumber): string {
+  assert(Number.isSafeInteger(ino), () => `${ino} is not the number of an inode`);
+  return `${directory}/${ino}`;
+}
+
+/** Returns the file whose descriptor `descriptorOf` gives at each use. */
+export function rawFileOf(descriptorOf: () => number): RawFile {
+  return {
+    read: (into, position) => {
+      into.fill(0, fs.readSync(descriptorOf(), into, 0, into.length, position));
+    },
+    write: (data, position) => {
+      for (let at = 0; at < data.length;)
+        at += fs.writeSync(descriptorOf(), data, at, data.length - at, position + at);
+    },
+  };
+}
+
+/** See `ReadLentPages`. Only a lack of descriptors is worth another attempt. */
+export function* readLentPages(
+  directory: string,
+  places: Iterable<PagePlace>,
+): Iterable<Uint8Array> {
+  const files = new Map<InodeNumber, BufferedFile>();
+  const descriptors: number[] = [];
+  const open = (ino: InodeNumber): BufferedFile => {
+    const descriptor = fs.openSync(scratchPathOf(directory, ino), FLAGS);
+    const raw = rawFileOf(() => descriptor);
+    const file = new BufferedFile(raw, Buffer.allocUnsafeSlow(WINDOW_BYTES));
+    descriptors.push(descriptor);
+    files.set(ino, file);
+    return file;
+  };
+  try {
+    for (const { ino, position } of places)
+      yield (files.get(ino) ?? open(ino)).view({ position, length: PAGE_BYTES });
+  } catch (cause) {
+    const text = `Cannot read a large commit in ${directory}: ${messageOf(cause)}`;
+    if (isOutOfFiles({ cause })) throw new QuorliteError('disk', text, { cause });
+    throw new Error(text, { cause });
+  } finally {
+    for (const descriptor of descriptors) fs.closeSync(descriptor);
+  }
+}
