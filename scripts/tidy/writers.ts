@@ -14,7 +14,12 @@ const SYNCING_MODULE = /\/(?:durable|sync-directory|save-file)\.ts$/;
 
 /** The files that need none of those modules, by the reason. */
 const EXEMPT: Readonly<Record<string, readonly string[]>> = {
-  'they sync by themselves': ['base/disk/durable', 'volume/fuse/scratch-files', 'cli/bench/syncs'],
+  'they sync by themselves': [
+    'base/disk/durable',
+    'volume/fuse/scratch-files',
+    'volume/fuse/buffered-file',
+    'cli/bench/syncs',
+  ],
   'nothing reads their files after a restart': [
     'volume/attach/plugin/plugin-server',
     'volume/attach/shared-mount',

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { constants } from 'node:os';
 import { test } from 'node:test';
 
+import { unfilledFirstPage } from '../../src/sqlite/pages/first-page.ts';
 import { ROOT } from '../../src/volume/core/protocol.ts';
 import { Volume } from '../../src/volume/core/volume.ts';
 import { FuseCalls } from '../../src/volume/fuse/calls.ts';
@@ -42,6 +43,8 @@ const OPCODE = {
 const ATTR_AT = { entry: 40, attr: 16 };
 const ATTR = { size: 8, mtime: 32, mtimeNs: 52, mode: 60, links: 64, uid: 68, gid: 72 };
 const ENTRY_BYTES = 128;
+const DIRECT_IO = 1;
+const KEEP_CACHE = 2;
 const UNIQUE = 0x1234_5678_9abc_def0n;
 const { EEXIST, EINVAL, ENOSYS, ENOTEMPTY, EOPNOTSUPP } = constants.errno;
 
@@ -70,6 +73,10 @@ class Mount {
     ),
     null,
   );
+
+  get cache() {
+    return this.#calls.cache;
+  }
 
   async send(name: keyof typeof OPCODE, ino: number, fields: readonly Field[]) {
     const body = pack(fields);
@@ -100,6 +107,18 @@ class Mount {
     const write = (position: bigint, text: string) =>
       this.call('write', ino, handle, position, text.length, 0, 0n, 0n, Buffer.from(text));
     return { ino, handle, write };
+  }
+
+  /** Writes a SQLite file, which its sync makes a database. It stays open. */
+  async createDatabase(name: string): Promise<void> {
+    const { ino, handle } = await this.create(name);
+    const page = Buffer.from(unfilledFirstPage(1));
+    // SQLite begins a commit without a journal with a new change counter.
+    for (const counter of [1, 2]) {
+      for (const at of [24, 92]) page.writeUInt32BE(counter, at);
+      await this.call('write', ino, handle, 0n, page.length, 0, 0n, 0n, page);
+      await this.call('fsync', ino, handle, 0n);
+    }
   }
 
   async inoOf(name: string): Promise<number> {
@@ -281,6 +300,32 @@ test('a file that tar unpacks waits only in its close', async () => {
     calls.map(({ waits }) => waits),
     [false, false, false, false, true],
   );
+});
+
+test('only the journal of a database bypasses the cache, in all its handles', async () => {
+  const mount = new Mount();
+  const flagsOfNew = async (name: string) =>
+    (await mount.call('create', ROOT, 2, 0o100666, 0o022, 0, name)).body.readUInt32LE(136);
+  const flagsOfOld = async (name: string) =>
+    (await mount.call('open', await mount.inoOf(name), 2, 0)).body.readUInt32LE(8);
+  await mount.createDatabase('a.db');
+  const expected = { 'a.db-journal': DIRECT_IO, 'a.db-wal': KEEP_CACHE, 'b-journal': KEEP_CACHE };
+  for (const [name, flags] of Object.entries(expected))
+    assert.deepEqual([await flagsOfNew(name), await flagsOfOld(name)], [flags, flags], name);
+});
+
+test('the secret name of a long WAL is found once, and its next open drops the cache', async () => {
+  const mount = new Mount();
+  await mount.createDatabase('a.db');
+  const { ino, handle } = await mount.create('a.db-wal');
+  const flagsOfOpen = async () => (await mount.call('open', ino, 2, 0)).body.readUInt32LE(8);
+  assert.equal(mount.cache.onStaging(ino), null);
+  await mount.call('fallocate', ino, handle, 0n, 2n ** 24n, 0, 0);
+  const name = String(mount.cache.onStaging(ino));
+  assert.equal(await flagsOfOpen(), KEEP_CACHE);
+  assert.equal(await mount.inoOf(name), ino);
+  assert.deepEqual([await flagsOfOpen(), await flagsOfOpen()], [0, KEEP_CACHE]);
+  assert.equal((await mount.call('lookup', ROOT, name)).errno, constants.errno.ENOENT);
 });
 
 test('forget has no reply, and an unknown call is refused', async () => {

@@ -24,13 +24,19 @@ export const ROOM_BUGS: Readonly<Record<string, Bug>> = {
       [
         'volume/core/write-admission.ts',
         '  const isUrgent =',
-        '  if (isInside) return;\n  const isUrgent =',
+        '  if (isInside) return NO_STEPS;\n  const isUrgent =',
       ],
     ],
   },
   'room: a commit needs no room': {
     story: 'blobs/full-in-place',
-    edits: [['volume/core/write-admission.ts', "throw new FileError('ENOSPC');", '']],
+    edits: [
+      [
+        'volume/core/write-admission.ts',
+        'allowance.takeBefore(use, { bytes, laterBytes, onRefused })',
+        'NO_STEPS',
+      ],
+    ],
   },
   'room: a conversion needs no room': {
     story: 'blobs/full-in-place',

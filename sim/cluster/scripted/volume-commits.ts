@@ -144,7 +144,8 @@ const commitWithoutClosing: Program = (recording) => {
   recording.folder = must(calls.at(-1), () => 'SQLite has made no call').folder;
 };
 
-function sqlOn(path: string, sql: string): Program {
+/** Returns a program that runs statements in a connection of its own. */
+export function sqlOn(path: string, sql: string): Program {
   return (recording) =>
     recording.withSqlite((open) => {
       const connection = open(path);

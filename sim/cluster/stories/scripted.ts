@@ -67,6 +67,7 @@ import {
 } from '../scripted/past.ts';
 import { syncAcrossSnapshot, syncAfterRestore, syncWithTwin } from '../scripted/replicas.ts';
 import { returnToLarge } from '../scripted/snapshots.ts';
+import { changeLeaderAtCommit, giveWayAfterChange } from '../scripted/staged-commits.ts';
 import {
   drainLeader,
   leaveWhileSpreading,
@@ -159,6 +160,15 @@ export const SCRIPTED_STORIES: readonly Story[] = [
   storyOf('script/cut-backlog', cutBacklog, { roles: ['voter'], durability: 'fsync' }),
   storyOf('script/become-strict', becomeStrict, { roles: ['voter'], durability: 'fsync' }),
   storyOf('script/write-after-staging', writeAfterStaging, {
+    roles: ['voter'],
+    hasLargeCommits: true,
+  }),
+  storyOf('script/leader-at-staged-commit', changeLeaderAtCommit, {
+    roles: voters(3),
+    hasLargeCommits: true,
+    durability: 'fsync',
+  }),
+  storyOf('script/header-after-staging', giveWayAfterChange, {
     roles: ['voter'],
     hasLargeCommits: true,
   }),

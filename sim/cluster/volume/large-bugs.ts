@@ -53,10 +53,26 @@ export const LARGE_COMMIT_BUGS: Readonly<Record<string, Bug>> = {
     ],
   },
   'large commit: its scratch files change before a majority has it': {
-    story: 'volume/large-brief',
+    story: 'script/leader-at-staged-commit',
     edits: [
       ['volume/core/commit-finder.ts', "if (way === 'staged') yield* this.#pause('commit');", ''],
     ],
+  },
+  'large commit: its scratch files are read while the program runs': {
+    story: 'script/header-after-staging',
+    edits: [['volume/tables/staged-commit.ts', "this.#state = 'open';", '']],
+  },
+  'large commit: its pages are read from the main file': {
+    story: 'volume/large-brief',
+    edits: [['volume/core/commit-finder.ts', 'this.#wal?.positionOf(page) ?? null', 'null']],
+  },
+  'large commit: its checkpoint may write any bytes': {
+    story: 'sim/volume/checkpoints.test.ts',
+    edits: [['volume/core/commit-finder.ts', 'return equalPages(data,', 'return !!(data,']],
+  },
+  'large commit: its checkpoint shares the pages that it skips': {
+    story: 'sim/volume/checkpoints.test.ts',
+    edits: [['volume/core/main-file.ts', 'if (page > this.#lastShared + 1)', 'if (false)']],
   },
   'large commit: it gets no position': {
     story: 'volume/large-past',

@@ -1,4 +1,5 @@
 import { FileError, type Inode } from './inode.ts';
+import { NO_STEPS } from './no-steps.ts';
 import type { OpenFiles } from './open-files.ts';
 import { ask, type Answers, type RoomUse, type Steps } from './protocol.ts';
 
@@ -10,6 +11,13 @@ const VALID_IN_SAVE_NS = VALID_NS + 2_000_000_000n;
 
 /** An answer is used for this part of its room, because other volumes get the same answer. */
 const SHARE = 1 / 8;
+
+/** The room for a call, and for what must follow it. */
+export interface RoomNeed {
+  readonly bytes: number;
+  readonly laterBytes: number;
+  readonly onRefused: (() => void) | null;
+}
 
 /**
  * The disk space that calls may take. The store cannot refuse a message, so a call must get its
@@ -26,23 +34,20 @@ export class Allowance {
     this.#nowNs = nowNs;
   }
 
-  /** Takes `bytes`, if `laterBytes` would fit as well. Returns whether it has. */
-  *tryTake(
-    use: RoomUse,
-    { bytes, laterBytes }: Record<'bytes' | 'laterBytes', number>,
-  ): Steps<boolean> {
-    const needed = bytes + laterBytes;
-    if (!this.#isKnownToFit(use, needed)) {
-      const room = yield* this.#renew(use, needed);
-      if (needed > room[use]) return false;
-    }
-    this.#takenBytes += bytes;
-    return true;
+  /**
+   * Takes `bytes`, if `laterBytes` would fit as well.
+   *
+   * @throws {FileError} `ENOSPC`, after a call of `onRefused`
+   */
+  takeBefore(use: RoomUse, need: RoomNeed): Steps {
+    if (!this.#isKnownToFit(use, need.bytes + need.laterBytes)) return this.#askFor(use, need);
+    this.#takenBytes += need.bytes;
+    return NO_STEPS;
   }
 
   /** @throws {FileError} `ENOSPC` */
-  *take(use: RoomUse, bytes: number): Steps {
-    if (!(yield* this.tryTake(use, { bytes, laterBytes: 0 }))) throw new FileError('ENOSPC');
+  take(use: RoomUse, bytes: number): Steps {
+    return this.takeBefore(use, { bytes, laterBytes: 0, onRefused: null });
   }
 
   /** For work that can be left out: no history gives way for it, and no refusal is logged. */
@@ -64,15 +69,32 @@ export class Allowance {
   }
 
   /**
-   * Whether the volume's size limit leaves `bytes` beside its committed databases. Call it after
-   * taking room, which keeps the answer recent.
+   * Checks that the volume's size limit leaves `bytes` beside its committed databases. Call it
+   * after taking room, which keeps the answer recent.
+   *
+   * @throws {FileError} `ENOSPC`
    */
-  *isWithinQuota(bytes: number): Steps<boolean> {
-    // The databases have grown by no more than was taken since.
-    const fits = (): boolean =>
-      bytes + this.#takenBytes <= (this.#known?.room.quotaBytes ?? Infinity);
-    if (!fits()) yield* this.#renew('changes', 0);
-    return fits();
+  checkQuota(bytes: number): Steps {
+    return this.#isWithinQuota(bytes) ? NO_STEPS : this.#askForQuota(bytes);
+  }
+
+  *#askFor(use: RoomUse, { bytes, laterBytes, onRefused }: RoomNeed): Steps {
+    const room = yield* this.#renew(use, bytes + laterBytes);
+    if (bytes + laterBytes > room[use]) {
+      onRefused?.();
+      throw new FileError('ENOSPC');
+    }
+    this.#takenBytes += bytes;
+  }
+
+  *#askForQuota(bytes: number): Steps {
+    yield* this.#renew('changes', 0);
+    if (!this.#isWithinQuota(bytes)) throw new FileError('ENOSPC');
+  }
+
+  /** The databases have grown by no more than was taken since the last answer. */
+  #isWithinQuota(bytes: number): boolean {
+    return bytes + this.#takenBytes <= (this.#known?.room.quotaBytes ?? Infinity);
   }
 
   *#renew(use: RoomUse, bytes: number): Steps<Answers['room']> {

@@ -82,10 +82,11 @@ export class Contents {
     }
   }
 
-  *write(inode: Inode, position: number, data: Uint8Array): Steps {
+  /** For a database, call `MainFile.beforeWrite` first. */
+  write(inode: Inode, position: number, data: Uint8Array): void {
     const { outbox, scratch } = this.#context;
     const finder = this.finderOf(inode);
-    if (finder !== null) yield* finder.writeMain(position, data);
+    if (finder !== null) finder.writeMain(position, data);
     else if (inode.home !== 'store') scratch.write(inode.ino, position, data);
     else outbox.add({ kind: 'write', ino: inode.ino, position, data });
     if (position < HEADER_BYTES)

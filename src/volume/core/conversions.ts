@@ -9,6 +9,7 @@ import { CommitFinder } from './commit-finder.ts';
 import { type Contents, hasBlocks } from './contents.ts';
 import type { VolumeContext } from './context.ts';
 import { FileError, type Inode, type Slot } from './inode.ts';
+import { NO_STEPS } from './no-steps.ts';
 import { type DatabaseToken, PAGE_BYTES, PIECE_BYTES, type Steps } from './protocol.ts';
 import {
   companionOf,
@@ -120,11 +121,10 @@ export class Conversions {
   }
 
   /** Makes the journal of a joint commit local again, once that has ended. */
-  *takeBackJournal(finder: CommitFinder): Steps {
+  takeBackJournal(finder: CommitFinder): Steps {
     const journal = finder.companions.get('journal');
-    if (journal?.home !== 'store' || finder.journal !== 'idle') return;
-    yield* this.#context.outbox.flush();
-    yield* this.#tree.localize(journal);
+    const hasEnded = journal?.home === 'store' && finder.journal === 'idle';
+    return hasEnded ? this.#takeBack(journal) : NO_STEPS;
   }
 
   /**
@@ -162,6 +162,11 @@ export class Conversions {
       yield* this.#tree.publish(companion);
       this.unbind(companion, { finder, role });
     }
+  }
+
+  *#takeBack(journal: Inode): Steps {
+    yield* this.#context.outbox.flush();
+    yield* this.#tree.localize(journal);
   }
 
   /** Whether these companions add nothing to their main file. */

@@ -1,3 +1,4 @@
+import type { ByteRange } from './ports.ts';
 import { PAGE_BYTES, PIECE_BYTES } from './protocol.ts';
 import { viewOf } from './sqlite-format.ts';
 
@@ -26,6 +27,11 @@ export class PageSet implements Iterable<number> {
     for (const page of pages) this.add(page);
   }
 
+  /** Adds the pages of which a range of bytes has a part. */
+  addRange(range: ByteRange): void {
+    for (let page = firstPageOf(range); page <= lastPageOf(range); page++) this.add(page);
+  }
+
   delete(page: number): void {
     if (!this.has(page)) return;
     this.#words.set(Math.floor(page / WORD_PAGES), this.#wordOf(page) & ~bitOf(page));
@@ -52,15 +58,18 @@ export function* pagesAfter({ after, last }: { after: number; last: number }): I
 }
 
 /** Yields the pages of which a range of bytes has a part. */
-export function pagesIn({
-  position,
-  length,
-}: {
-  position: number;
-  length: number;
-}): Iterable<number> {
-  const after = Math.floor(position / PAGE_BYTES);
-  return pagesAfter({ after, last: Math.ceil((position + length) / PAGE_BYTES) });
+export function pagesIn(range: ByteRange): Iterable<number> {
+  return pagesAfter({ after: firstPageOf(range) - 1, last: lastPageOf(range) });
+}
+
+/** Returns the first of `pagesIn`. */
+export function firstPageOf({ position }: ByteRange): number {
+  return Math.floor(position / PAGE_BYTES) + 1;
+}
+
+/** Returns the last of `pagesIn`. */
+export function lastPageOf({ position, length }: ByteRange): number {
+  return Math.ceil((position + length) / PAGE_BYTES);
 }
 
 /** Divides the wanted ones of `pages` into lists that each fit into a message. */

@@ -8,6 +8,7 @@
 
 import { assert } from '../../base/pure/assert.ts';
 import type { Inode, Slot } from './inode.ts';
+import { NO_STEPS } from './no-steps.ts';
 import type { Outbox } from './outbox.ts';
 import { ask, type Pause, type Question, type Steps } from './protocol.ts';
 import { companionOf } from './sqlite-format.ts';
@@ -59,7 +60,11 @@ export class Pauses {
   }
 
   /** Call it first in a call that changes the content of these files, or these names. */
-  *awaitTurn(...subjects: readonly (Inode | Slot)[]): Steps {
+  awaitTurn(...subjects: readonly (Inode | Slot)[]): Steps {
+    return this.#paused.size === 0 ? NO_STEPS : this.#awaitTurn(subjects);
+  }
+
+  *#awaitTurn(subjects: readonly (Inode | Slot)[]): Steps {
     while (this.#paused.size > 0) {
       const found = [...this.#paused].find(([database]) =>
         subjects.some((one) => concerns(one, database)),

@@ -5,7 +5,8 @@
 
 import { hasBlocks } from './contents.ts';
 import type { VolumeContext } from './context.ts';
-import { FileError, type Inode } from './inode.ts';
+import type { Inode } from './inode.ts';
+import { NO_STEPS } from './no-steps.ts';
 import { PAGE_BYTES, type Steps } from './protocol.ts';
 import { viewOf, WAL } from './sqlite-format.ts';
 import type { FileState } from './sqlite-writes.ts';
@@ -18,9 +19,8 @@ interface Written {
 const FRAME_BYTES = WAL.frameHeaderBytes + PAGE_BYTES;
 
 /** @throws {FileError} `ENOSPC` unless the volume may grow by `bytes` */
-export function* admitGrowth({ allowance, usage }: VolumeContext, bytes: number): Steps {
-  if (bytes > 0 && !(yield* allowance.isWithinQuota(usage.bytes + bytes)))
-    throw new FileError('ENOSPC');
+export function admitGrowth({ allowance, usage }: VolumeContext, bytes: number): Steps {
+  return bytes > 0 ? allowance.checkQuota(usage.bytes + bytes) : NO_STEPS;
 }
 
 /** Returns by how much a write, or the commit that it is part of, makes the volume grow. */

@@ -6,14 +6,15 @@
 
 import type { Allowance } from './allowance.ts';
 import type { CommitFinder } from './commit-finder.ts';
-import { FileError, type Inode } from './inode.ts';
+import type { Inode } from './inode.ts';
+import { NO_STEPS } from './no-steps.ts';
 import type { ByteRange } from './ports.ts';
 import type { Steps } from './protocol.ts';
 import { companionOf } from './sqlite-format.ts';
 import type { FileState } from './sqlite-writes.ts';
 
 /** Takes the room for a write to a file in `state`. @throws {FileError} `ENOSPC` */
-export function* admitWrite(
+export function admitWrite(
   allowance: Allowance,
   { inode, state }: { readonly inode: Inode; readonly state: FileState },
   write: ByteRange & { readonly isMapped: boolean; readonly grows: boolean },
@@ -23,28 +24,28 @@ export function* admitWrite(
   if (state.kind === 'database') {
     const { finder } = state;
     const isCheckpoint = finder.journal === 'idle' && finder.isJournaled(write);
-    if (isInside && (isCheckpoint || finder.isRollingBack)) return;
-    if (isCheckpoint) return yield* allowance.take('conversions', length);
-    return yield* admitPages(allowance, finder, { bytes: length, walEnd: 0, grows });
+    if (isInside && (isCheckpoint || finder.isRollingBack)) return NO_STEPS;
+    if (isCheckpoint) return allowance.take('conversions', length);
+    return admitPages(allowance, finder, { bytes: length, walEnd: 0, grows });
   }
   if (state.kind === 'companion') {
     const mayEnd = state.role === 'journal' && state.finder.journal !== 'idle' && position === 0;
     const walEnd = state.role === 'wal' ? position + length : 0;
-    if (!mayEnd) yield* admitPages(allowance, state.finder, { bytes: length, walEnd, grows });
-    return;
+    if (mayEnd) return NO_STEPS;
+    return admitPages(allowance, state.finder, { bytes: length, walEnd, grows });
   }
   const role = companionOf(inode.ownSlot.name)?.role;
-  if (role === 'shm' && inode.home === 'scratch') return;
-  if (inode.home !== 'store') return yield* allowance.take(isInside ? 'changes' : 'local', length);
+  if (role === 'shm' && inode.home === 'scratch') return NO_STEPS;
+  if (inode.home !== 'store') return allowance.take(isInside ? 'changes' : 'local', length);
   // This may be the rollback of a SQLite file that is stored as bytes.
-  if (state.kind === 'main' && isInside) return yield* allowance.take('conversions', length);
+  if (state.kind === 'main' && isInside) return allowance.take('conversions', length);
   // A program does not learn that the pages of its mapping were refused, unless it syncs them.
   const isUrgent = role !== undefined || write.isMapped;
-  yield* allowance.take(isUrgent ? 'sqliteFiles' : 'files', length);
+  return allowance.take(isUrgent ? 'sqliteFiles' : 'files', length);
 }
 
 /** The commit itself cannot be refused, so each write before it needs the room for it. */
-function* admitPages(
+function admitPages(
   allowance: Allowance,
   finder: CommitFinder,
   { bytes, walEnd, grows }: Record<'bytes' | 'walEnd', number> & { readonly grows: boolean },
@@ -52,7 +53,8 @@ function* admitPages(
   const laterBytes = finder.nextCommitBytes(walEnd);
   // Growth ends earlier, so that rows can still be deleted.
   const use = grows ? 'sqliteFiles' : 'rewrites';
-  if (yield* allowance.tryTake(use, { bytes, laterBytes })) return;
-  finder.isRollingBack = finder.journal === 'hot';
-  throw new FileError('ENOSPC');
+  const onRefused = (): void => {
+    finder.isRollingBack = finder.journal === 'hot';
+  };
+  return allowance.takeBefore(use, { bytes, laterBytes, onRefused });
 }

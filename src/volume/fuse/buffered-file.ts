@@ -1,3 +1,5 @@
+import fs from 'node:fs';
+
 import type { ByteRange } from '../core/ports.ts';
 
 /** A file on a disk. What was never written reads as zeros. */
@@ -82,4 +84,17 @@ export class BufferedFile {
     this.#start = position;
     this.#end = position;
   }
+}
+
+/** Returns the file whose descriptor `descriptorOf` gives at each use. */
+export function rawFileOf(descriptorOf: () => number): RawFile {
+  return {
+    read: (into, position) => {
+      into.fill(0, fs.readSync(descriptorOf(), into, 0, into.length, position));
+    },
+    write: (data, position) => {
+      for (let at = 0; at < data.length;)
+        at += fs.writeSync(descriptorOf(), data, at, data.length - at, position + at);
+    },
+  };
 }

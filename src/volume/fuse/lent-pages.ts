@@ -6,7 +6,7 @@ import { isOutOfFiles } from '../../base/disk/out-of-files.ts';
 import { assert } from '../../base/pure/assert.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { type InodeNumber, PAGE_BYTES, type PagePlace } from '../core/protocol.ts';
-import { BufferedFile, type RawFile } from './buffered-file.ts';
+import { BufferedFile, rawFileOf } from './buffered-file.ts';
 
 const WINDOW_BYTES = 262_144;
 
@@ -17,19 +17,6 @@ const FLAGS = fs.constants.O_RDONLY | fs.constants.O_NOFOLLOW | fs.constants.O_N
 export function scratchPathOf(directory: string, ino: InodeNumber): string {
   assert(Number.isSafeInteger(ino), () => `${ino} is not the number of an inode`);
   return `${directory}/${ino}`;
-}
-
-/** Returns the file whose descriptor `descriptorOf` gives at each use. */
-export function rawFileOf(descriptorOf: () => number): RawFile {
-  return {
-    read: (into, position) => {
-      into.fill(0, fs.readSync(descriptorOf(), into, 0, into.length, position));
-    },
-    write: (data, position) => {
-      for (let at = 0; at < data.length;)
-        at += fs.writeSync(descriptorOf(), data, at, data.length - at, position + at);
-    },
-  };
 }
 
 /** See `ReadLentPages`. Only a lack of descriptors is worth another attempt. */

@@ -12,7 +12,7 @@ export type Owner = Pick<Attributes, 'uid' | 'gid'>;
 export const BUFFER_BYTES: number = PIECE_BYTES + PAGE_BYTES;
 
 /** The flags of the reply to an `open`. */
-export const OPENED = { keepCache: 2, cacheDirectory: 8, noFlush: 32 } as const;
+export const OPENED = { directIo: 1, keepCache: 2, cacheDirectory: 8, noFlush: 32 } as const;
 
 /** What the kernel may cache of a reply. */
 type Cached = 'all' | 'name' | 'attributes';

@@ -5,6 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 
+import { checksum } from '../../base/disk/crc.ts';
+import { PAGE_BYTES, type PagePlace } from '../core/protocol.ts';
+import { readLentPages } from './lent-pages.ts';
 import { ScratchFiles } from './scratch-files.ts';
 
 const MIB = 1_048_576;
@@ -53,3 +56,58 @@ test('keepOnDisk() puts even a small write on the disk', (t) => {
   assert.equal(fs.readFileSync(path, 'utf8'), 'kept');
   scratch.remove(2);
 });
+
+test('more files than have a window keep their bytes through any calls, and lend them', (t) => {
+  const { directory } = scratchOf(t);
+  const scratch = new ScratchFiles(directory, MIB);
+  let state = 1;
+  const below = (limit: number): number => (state = (state * 48_271) % 2_147_483_647) % limit;
+  const source = randomBytes(MIB);
+  const files = Array.from({ length: 11 }, (_, ino) => ({ ino, model: Buffer.alloc(MIB), end: 0 }));
+  for (let turn = 0; turn < 400; turn++) {
+    const file = files[below(files.length)] as (typeof files)[number];
+    const { ino, model } = file;
+    for (let calls = below(40); calls > 0; calls--) {
+      const length = [1, 24, 4096, 4120, 60_000, 300_000][below(6)] as number;
+      const near = Math.max(0, file.end - ([0, 0, 0, -24, 4120][below(5)] as number));
+      const position = (below(8) === 0 ? below(MIB) : near) % (MIB - Math.max(length, PAGE_BYTES));
+      const expected = model.subarray(position, position + length);
+      const call = below(100);
+      file.end = position + length;
+      if (call < 50) {
+        source.copy(expected, 0, below(MIB - length));
+        scratch.write(ino, position, expected);
+      } else if (call < 70) assert.ok(expected.equals(scratch.view(ino, { position, length })));
+      else if (call < 93) assert.ok(expected.equals(scratch.read(ino, { position, length })));
+      else if (call < 97) {
+        const size = call === 93 ? 0 : position;
+        scratch.resize(ino, size);
+        model.fill(0, size);
+      } else {
+        const places = [position, 0].map((at) => ({ ino, position: at }));
+        const pages = places.map((place) => model.subarray(place.position).subarray(0, PAGE_BYTES));
+        assert.equal(scratch.lend(places), checksum(Buffer.concat(pages)));
+        assert.deepEqual(lentPages(directory, places), pages);
+      }
+    }
+  }
+  for (const { ino, model } of files) {
+    assert.ok(model.equals(scratch.read(ino, { position: 0, length: MIB })));
+    scratch.remove(ino);
+  }
+  assert.deepEqual(fs.readdirSync(directory), []);
+});
+
+test('readLentPages() reads only files of the directory that exist and are no links', (t) => {
+  const { directory } = scratchOf(t);
+  fs.writeFileSync(join(directory, 'other'), 'text');
+  fs.symlinkSync('other', join(directory, '2'));
+  const read = (ino: unknown) => () => lentPages(directory, [{ ino: ino as number, position: 0 }]);
+  assert.throws(read(2), /Cannot read a large commit .*ELOOP/);
+  assert.throws(read(3), /Cannot read a large commit .*ENOENT/);
+  assert.throws(read('other'), /other is not the number of an inode/);
+});
+
+function lentPages(directory: string, places: readonly PagePlace[]): Buffer[] {
+  return Array.from(readLentPages(directory, places), (page) => Buffer.from(page));
+}

@@ -1,0 +1,97 @@
+/**
+ * Decides how the kernel caches a file, so that SQLite's work takes fewer requests. Neither the
+ * frames of a WAL nor the records of a journal are aligned with the kernel's pages.
+ *
+ * - The kernel divides such a write in two. A rollback journal is hardly ever read, so it bypasses
+ *   the cache.
+ * - No such write fills a page, so the kernel has each page of a new WAL, but none as valid. A
+ *   checkpoint would read them one by one. Once they are dropped, the kernel reads ahead.
+ *
+ * A drop waits for the lock of each page, which a waiting call may hold. A thread of the mount that
+ * waited so would keep /dev/fuse open after a kill, and that call would never fail. So another
+ * process drops the pages, by opening the WAL under a secret name.
+ */
+
+import { spawn } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+
+import { SYSTEM_ENVIRONMENT } from '../../base/system/system-programs.ts';
+import { FileError, type Inode } from '../core/inode.ts';
+import type { ThreadId } from '../core/open-files.ts';
+import { type Attributes, type InodeNumber, ROOT } from '../core/protocol.ts';
+import { companionOf } from '../core/sqlite-format.ts';
+import type { Volume } from '../core/volume.ts';
+import { type FuseRequest, OPENED } from './messages.ts';
+
+/** Reading a shorter WAL page by page costs less than starting a process. */
+const DROPPED_BYTES_MIN = 6_291_456;
+
+/** The second lookup fails. The kernel then forgets the name, which would keep a deleted WAL. */
+const DROP_SCRIPT = 'true < "$FILE"; [ -e "$FILE" ]';
+
+/** The kernel's cache of one volume. */
+export class KernelCache {
+  readonly #volume: Volume;
+  readonly #name = `.quorlite-${randomUUID()}`;
+  /** All handles of such a file bypass the cache, so that none of them reads stale pages. */
+  readonly #uncached = new WeakSet<Inode>();
+  #drop:
+    | { readonly kind: 'none' }
+    | { readonly kind: 'wanted'; readonly ino: InodeNumber }
+    | { readonly kind: 'found'; readonly ino: InodeNumber; readonly thread: ThreadId } = {
+    kind: 'none',
+  };
+
+  constructor(volume: Volume) {
+    this.#volume = volume;
+  }
+
+  /** Returns the flags for the reply to a `create`. */
+  onCreated(ino: InodeNumber): number {
+    const inode = this.#volume.attributes(ino);
+    const isJournal = companionOf(inode.ownSlot.name)?.role === 'journal';
+    if (!isJournal || inode.home !== 'scratch') return OPENED.keepCache;
+    this.#uncached.add(inode);
+    return OPENED.directIo;
+  }
+
+  /** Returns the same for an `open`. Without `keepCache`, the kernel drops all pages. */
+  onOpened({ ino, thread }: FuseRequest): number {
+    const drop = this.#drop;
+    if (this.#uncached.has(this.#volume.attributes(ino))) return OPENED.directIo;
+    if (drop.kind !== 'found' || drop.ino !== ino || drop.thread !== thread)
+      return OPENED.keepCache;
+    this.#drop = { kind: 'none' };
+    return 0;
+  }
+
+  /** A call on a file stages a commit. Returns the name for `dropPages`, if that is worthwhile. */
+  onStaging(ino: InodeNumber): string | null {
+    const { home, size, slot } = this.#volume.attributes(ino);
+    const isWal = home === 'scratch' && slot !== null && companionOf(slot.name)?.role === 'wal';
+    if (!isWal || size < DROPPED_BYTES_MIN) return null;
+    this.#drop = { kind: 'wanted', ino };
+    return this.#name;
+  }
+
+  /** Whether a lookup is of the secret name. */
+  isOwn(lookup: FuseRequest): boolean {
+    return lookup.ino === ROOT && lookup.text(0) === this.#name;
+  }
+
+  /** Answers a lookup that `isOwn`. @throws {FileError} `ENOENT`, but for the first one */
+  lookUp({ thread }: FuseRequest): Attributes {
+    const drop = this.#drop;
+    if (drop.kind !== 'wanted' || this.#volume.pathOf(drop.ino) === null)
+      throw new FileError('ENOENT');
+    this.#drop = { kind: 'found', ino: drop.ino, thread };
+    return this.#volume.lookUpNumber(drop.ino);
+  }
+}
+
+/** Starts the process that opens a WAL by its secret name. A failure only costs time. */
+export function dropPages(path: string): void {
+  // Other users can read the arguments of a process, but not its environment.
+  const env = { ...SYSTEM_ENVIRONMENT, FILE: path };
+  spawn('/bin/sh', ['-c', DROP_SCRIPT], { stdio: 'ignore', env }).on('error', () => {});
+}
