@@ -51,7 +51,7 @@ async function main(args: readonly string[]): Promise<number> {
   process.once('SIGINT', () => interrupt.abort()).once('SIGTERM', () => interrupt.abort());
   const minutes =
     'parts' in options
-      ? ROUND_MINUTES_MAX
+      ? ROUND_MINUTES_MAX * options.rounds
       : ROUND_MINUTES_MAX *
         (options.resqlite === null ? 1 : RESQLITE_FACTOR) *
         (options.timing.rounds + Math.ceil(options.memoryLoadMs / 120_000));

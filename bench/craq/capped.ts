@@ -2,8 +2,9 @@
 // and Freedman, "Object Storage on CRAQ", USENIX ATC 2009 ("the paper" below).
 
 import { formatRate, formatTable } from '../../src/cli/bench/table.ts';
+import { median, ratioText } from '../statistics.ts';
 import { plot } from './plot.ts';
-import { LENGTHS, MODES, type Part, type Run, type Sample, sum } from './run.ts';
+import { LENGTHS, MODES, type Part, roundRatios, type Run, type Sample, sum } from './run.ts';
 import { itemAt } from './testbed.ts';
 
 const PAPER_RATIOS = [2.91, 4.84, 6.75];
@@ -20,15 +21,17 @@ export const ROWS: readonly Pick<Run, 'length' | 'writePercent'>[] = WRITE_PERCE
 export const reads: Part = {
   runs: ROWS.flatMap((row) => MODES.map((mode) => ({ ...row, mode, isCapped: true }))),
   report(results) {
-    const capped = (run: Partial<Run>): Sample => results({ ...run, isCapped: true });
-    const ratio = (run: Partial<Run>): number =>
-      capped(run).reads.perSecond / capped({ ...run, mode: 'tail only' }).reads.perSecond;
+    const capped = (run: Partial<Run>): Sample => results.median({ ...run, isCapped: true });
+    const ratios = (run: Partial<Run>): number[] => {
+      const own = { ...run, isCapped: true };
+      return roundRatios(results, [own, { ...own, mode: 'tail only' }], readRateOf);
+    };
     const rates = formatTable(
       ['reads/s', ...MODES, 'CRAQ / tail only', 'paper'],
       ROWS.map((row, at) => [
         nameOf(row),
         ...MODES.map((mode) => formatReads(capped({ ...row, mode }))),
-        ratio(row).toFixed(2),
+        ratioText(ratios(row)),
         String(PAPER_RATIOS[at] ?? '-'),
       ]),
     );
@@ -48,7 +51,7 @@ export const reads: Part = {
       series: [
         ...MODES.map((mode) => ({
           name: mode,
-          values: LENGTHS.map((length) => ratio({ length, mode, writePercent })),
+          values: LENGTHS.map((length) => Number(median(ratios({ length, mode, writePercent })))),
         })),
         ...(writePercent === 0 ? [{ name: 'CRAQ in the paper', values: PAPER_RATIOS }] : []),
       ],
@@ -69,9 +72,9 @@ export const mix: Part = {
   report(results) {
     const rows = MIX_PERCENTS.map((writePercent) => ({
       name: `${writePercent} %`,
-      craq: results({ writePercent, isCapped: true }),
-      tail: results({ writePercent, isCapped: true, mode: 'tail only' }),
-      uncapped: results({ writePercent }),
+      craq: results.median({ writePercent, isCapped: true }),
+      tail: results.median({ writePercent, isCapped: true, mode: 'tail only' }),
+      uncapped: results.median({ writePercent }),
     }));
     const text = formatTable(
       [
@@ -140,6 +143,10 @@ export function nameOf({ length, writePercent }: (typeof ROWS)[number]): string 
 /** Formats a fraction as a percentage. */
 export function percent(share: number): string {
   return `${Math.round(100 * share)} %`;
+}
+
+function readRateOf({ reads }: Sample): number {
+  return reads.perSecond;
 }
 
 function formatReads(sample: Sample): string {

@@ -7,6 +7,7 @@ import path from 'node:path';
 import { parseArgs } from 'node:util';
 
 import { describeMachine, formatMachine } from '../machine.ts';
+import { RATIO_ROUNDS } from '../statistics.ts';
 import { mix, reads } from './capped.ts';
 import { uncapped } from './model.ts';
 import { recovery } from './recovery.ts';
@@ -37,6 +38,8 @@ export const CRAQ_HELP: string = `npm run bench -- craq [options]
   --parts LIST  the parts to run, from ${NAMES.join(', ')} (default: all)
   --cap N       rate limit of each node, in messages per second (default: ${CAP});
                 below ${REAL_TIME_CAP}, the nodes' timers are slowed in proportion
+  --rounds N    how often each figure is measured, except those of recovery
+                (default: ${RATIO_ROUNDS}); fewer rounds give no ratios
   --write       replace the tables and plots in docs/internals/chain-evaluation.md
 `;
 
@@ -44,6 +47,7 @@ export const CRAQ_HELP: string = `npm run bench -- craq [options]
 export interface CraqOptions {
   readonly parts: readonly string[];
   readonly cap: number;
+  readonly rounds: number;
   readonly write: boolean;
 }
 
@@ -57,6 +61,7 @@ export function parseCraqOptions(args: readonly string[]): CraqOptions | null {
       write: flag,
       parts: { type: 'string' },
       cap: { type: 'string' },
+      rounds: { type: 'string' },
     },
   });
   if (values.help) return null;
@@ -66,14 +71,19 @@ export function parseCraqOptions(args: readonly string[]): CraqOptions | null {
   const cap = Number(values.cap ?? CAP);
   if (!Number.isInteger(cap) || cap < CAP_MIN)
     throw new Error(`Cannot use --cap ${values.cap}: expected an integer of at least ${CAP_MIN}`);
-  return { ...values, parts, cap };
+  const rounds = Number(values.rounds ?? RATIO_ROUNDS);
+  if (!Number.isInteger(rounds) || rounds < 1)
+    throw new Error(`Cannot use --rounds ${values.rounds}: expected an integer of at least 1`);
+  if (values.write && rounds < RATIO_ROUNDS)
+    throw new Error(`Cannot use --write: its plots need --rounds ${RATIO_ROUNDS} or more`);
+  return { ...values, parts, cap, rounds };
 }
 
 /** Runs the benchmark and prints the results. */
 export async function runCraq(options: CraqOptions, signal: AbortSignal): Promise<void> {
   using folder = mkdtempDisposableSync(path.join(tmpdir(), 'quorlite-bench-'));
   process.env['NODE_COMPILE_CACHE'] ??= path.join(folder.path, 'code');
-  const { parts, cap } = options;
+  const { parts, cap, rounds } = options;
   const context = {
     cap,
     slowdown: Math.max(1, REAL_TIME_CAP / cap),
@@ -84,9 +94,9 @@ export async function runCraq(options: CraqOptions, signal: AbortSignal): Promis
   console.log(formatMachine(machine));
   const conditions =
     `${machine.processors}, Node ${machine.node}, sync ${machine.syncP50Ms.toFixed(2)} ms, ` +
-    `load average ${machine.load.toFixed(1)} at the start, \`--cap ${cap}\`.`;
+    `load average ${machine.load.toFixed(1)} at the start, \`--cap ${cap} --rounds ${rounds}\`.`;
   const runs = parts.flatMap((name) => PARTS[name]?.runs ?? []);
-  const results = await survey(runs, context);
+  const results = await survey(runs, context, rounds);
   for (const name of parts) {
     const section = PARTS[name]?.report(results) ?? (await recovery(context));
     console.log(`\n${section.text}`);
@@ -94,7 +104,7 @@ export async function runCraq(options: CraqOptions, signal: AbortSignal): Promis
     if (options.write && PUBLISHED.has(name))
       publish(name, { ...section, text: `${section.text}\n\n<sub>${conditions}</sub>` });
   }
-  if (runs.some((run) => results(run).isDisturbed))
+  if (runs.some((run) => results.median(run).isDisturbed))
     console.log(
       '\n† The machine was too slow to reach the rate limit. Stop other work, or lower --cap.',
     );

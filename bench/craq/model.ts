@@ -1,8 +1,8 @@
 import { formatRate, formatTable } from '../../src/cli/bench/table.ts';
+import { ratioText } from '../statistics.ts';
 import { nameOf, percent, ROWS } from './capped.ts';
 import type { Messages } from './node-process.ts';
-import { MODES, type Part, type Results, type Sample, sum } from './run.ts';
-import { itemAt } from './testbed.ts';
+import { MODES, type Part, type Results, roundRatios, type Sample, sum } from './run.ts';
 
 const KINDS = ['read', 'write', 'log', 'control'] as const;
 
@@ -12,8 +12,9 @@ export const uncapped: Part = {
   report(results) {
     const costs = calibrate(results);
     const rows = ROWS.map((row) => ({
+      row,
       name: nameOf(row),
-      samples: MODES.map((mode) => results({ ...row, mode })),
+      samples: MODES.map((mode) => results.median({ ...row, mode })),
     }));
     const measured = formatTable(
       ['reads/s (processors used)', ...MODES],
@@ -27,14 +28,15 @@ export const uncapped: Part = {
     );
     const predicted = formatTable(
       ['model, reads/s', ...MODES, 'CRAQ / tail only', 'CPU explained'],
-      rows.map(({ name, samples }) => {
-        const rates = samples.map(({ nodes }) => predictReads(nodes, costs));
+      rows.map(({ row, name, samples }) => {
+        const rateOf = ({ nodes }: Sample): number => predictReads(nodes, costs);
+        const rates = samples.map(rateOf);
         const all = samples.flatMap(({ nodes }) => nodes);
         const explained = sum(all, ({ messages }) => costOf(messages, costs)) / cpuOf(all);
         return [
           name,
           ...rates.map(formatRate),
-          (itemAt(rates, 0) / itemAt(rates, 1)).toFixed(2),
+          ratioText(roundRatios(results, [row, { ...row, mode: 'tail only' }], rateOf)),
           percent(explained),
         ];
       }),
@@ -71,10 +73,10 @@ function calibrate(results: Results): Messages {
     const rest = cpuOf(nodes) - sum(nodes, ({ messages }) => costOf(messages, costs));
     costs[kind] = Math.max(0, rest) / sum(nodes, ({ messages }) => messages[kind]);
   };
-  solve('control', results({ mode: 'Raft, leader' }).nodes.slice(1));
-  solve('read', results({}).nodes);
-  solve('log', results({ mode: 'tail only', writePercent: 5 }).nodes.slice(1, 2));
-  solve('write', results({ writePercent: 100 }).nodes.slice(0, 1));
+  solve('control', results.median({ mode: 'Raft, leader' }).nodes.slice(1));
+  solve('read', results.median({}).nodes);
+  solve('log', results.median({ mode: 'tail only', writePercent: 5 }).nodes.slice(1, 2));
+  solve('write', results.median({ writePercent: 100 }).nodes.slice(0, 1));
   return costs;
 }
 

@@ -46,8 +46,13 @@ export interface Sample {
   readonly isDisturbed: boolean;
 }
 
-/** Looks up the result of the measurement with the given parameters. */
-export type Results = (run: Partial<Run>) => Sample;
+/** Looks up the measurements with the given parameters. */
+export interface Results {
+  /** Returns the sample of each round. */
+  readonly rounds: (run: Partial<Run>) => readonly Sample[];
+  /** Returns the round whose rate is in the middle. */
+  readonly median: (run: Partial<Run>) => Sample;
+}
 
 /** The report for one part of the benchmark. */
 export interface Section {
@@ -84,4 +89,14 @@ export function complete(run: Partial<Run>): Run {
 /** Returns the sum of `value` over all items. */
 export function sum<T>(items: readonly T[], value: (item: T, index: number) => number): number {
   return items.reduce((total, item, index) => total + value(item, index), 0);
+}
+
+/** Returns for each round the `figure` of one run over that of another. */
+export function roundRatios(
+  results: Results,
+  [own, base]: readonly [Partial<Run>, Partial<Run>],
+  figure: (sample: Sample) => number,
+): number[] {
+  const bases = results.rounds(base).map(figure);
+  return results.rounds(own).map((sample, round) => figure(sample) / Number(bases[round]));
 }

@@ -32,7 +32,7 @@ export const writes: Part = {
   runs: WRITES.flatMap(({ run }) => [...byLength(run), ...byLength({ ...run, ...RAFT })]),
   report(results) {
     const rates = (run: Partial<Run>): readonly number[] =>
-      byLength(run).map((one) => results(one).writes.perSecond);
+      byLength(run).map((one) => results.median(one).writes.perSecond);
     const panels = WRITES.map(({ title, run, paper }) => ({
       title,
       xLabel: 'nodes',
@@ -55,7 +55,7 @@ export const latency: Part = {
   runs: LATENCIES.flatMap(([, run]) => byLength(run)),
   report(results) {
     const cell = (run: Partial<Run>): string => {
-      const sample = results(run);
+      const sample = results.median(run);
       const { p50Ms, p99Ms } = run.writePercent === 100 ? sample.writes : sample.reads;
       const dirty = run.clients === 'dirty' ? `, ${percent(sample.dirtyShare)} dirty` : '';
       return `${formatMs(p50Ms)} (${formatMs(p99Ms)})${dirty}`;
