@@ -18,6 +18,7 @@ import { ERA_BUGS } from './eras/bugs.ts';
 import { FACT_BUGS } from './fact-bugs.ts';
 import { FAILOVER_BUGS } from './failover/bugs.ts';
 import { HISTORY_BUGS } from './history-bugs.ts';
+import { JOINT_BUGS } from './joint/bugs.ts';
 import { KEEP_FREE_BUGS } from './keep-free/bugs.ts';
 import { LIFECYCLE_BUGS } from './lifecycle/bugs.ts';
 import { LOSS_BUGS } from './losses/bugs.ts';
@@ -62,6 +63,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   ...RENEWAL_BUGS,
   ...VOLUME_BUGS,
   ...FSYNC_BUGS,
+  ...JOINT_BUGS,
   ...VOLUME_PAST_BUGS,
   ...ROOM_BUGS,
   ...BLOB_BUGS,

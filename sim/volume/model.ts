@@ -15,16 +15,8 @@ import { viewOf } from './view.ts';
 interface TenureHistory {
   /** The folder at the last promise, and after each call that has begun since. */
   folders: Folder[];
-  /** The folders in which an append has overtaken commits. */
-  overtaken: PlacedFolder[];
   /** What a later tenure has found, if one has looked. */
   survivor: Folder | null;
-}
-
-/** A folder that has all calls up to a `positionOf` its tenure. */
-export interface PlacedFolder {
-  readonly folder: Folder;
-  readonly position: number;
 }
 
 /** What an application says through the proxy: it has come to `positionOf(tenure)`. */
@@ -40,7 +32,7 @@ export class VolumeModel {
   readonly #tenures = new Map<number, TenureHistory>();
 
   constructor(movedIn: Folder) {
-    this.#tenures.set(0, { folders: [movedIn], overtaken: [], survivor: null });
+    this.#tenures.set(0, { folders: [movedIn], survivor: null });
   }
 
   /** A new tenure has read the whole volume. */
@@ -48,12 +40,8 @@ export class VolumeModel {
     const tenures = [...this.#tenures.keys()];
     const previous = this.#historyOf(Math.max(...tenures.filter((other) => other < tenure)));
     const isDeposed = tenures.some((other) => other > tenure);
-    this.#tenures.set(tenure, {
-      folders: [found],
-      overtaken: [],
-      survivor: isDeposed ? found : null,
-    });
-    const possible = previous.survivor === null ? possibleIn(previous) : [previous.survivor];
+    this.#tenures.set(tenure, { folders: [found], survivor: isDeposed ? found : null });
+    const possible = previous.survivor === null ? previous.folders : [previous.survivor];
     previous.survivor = found;
     if (possible.findLast((folder) => isSame(folder, found)) !== undefined) return null;
     const ends = [possible[0], possible.at(-1)].map((folder) =>
@@ -70,17 +58,11 @@ export class VolumeModel {
     if (last?.names !== folder.names || last.inodes !== folder.inodes) folders.push(folder);
   }
 
-  /** That call may also lead to a folder that lacks some earlier commits. */
-  onOvertaking(tenure: number, placed: PlacedFolder): void {
-    this.#historyOf(tenure).overtaken.push(placed);
-  }
-
   /** That call has returned, and the program relies on it. */
   onPromise(tenure: number, folder: Folder): string | null {
     const history = this.#historyOf(tenure);
     this.#answered.set(tenure, this.positionOf(tenure));
     history.folders = [folder];
-    history.overtaken = [];
     if (history.survivor === null || isSame(folder, history.survivor)) return null;
     const lost = difference(folder, history.survivor);
     return `term ${tenure} was promised more than survived: ${lost}`;
@@ -93,15 +75,12 @@ export class VolumeModel {
 
   /** A client has got an answer. That may be after the next tenure has begun. */
   onAnswer({ tenure, position }: GatedAnswer): string | null {
-    const history = this.#historyOf(tenure);
-    const { folders, survivor } = history;
+    const { folders, survivor } = this.#historyOf(tenure);
     const older = position - (this.#answered.get(tenure) ?? 0);
     if (older <= 0) return null;
     folders.splice(0, older);
-    history.overtaken = history.overtaken.filter((one) => one.position >= position);
     this.#answered.set(tenure, position);
-    if (survivor === null || possibleIn(history).some((folder) => isSame(folder, survivor)))
-      return null;
+    if (survivor === null || folders.some((folder) => isSame(folder, survivor))) return null;
     const lost = difference(folders[0] as Folder, survivor);
     return `term ${tenure} answered more than survived: ${lost}`;
   }
@@ -118,10 +97,6 @@ export function difference(expected: Folder, found: Folder): string {
   return [...lacking.map((line) => `lacks ${line}`), ...surplus.map((line) => `has ${line}`)].join(
     '; ',
   );
-}
-
-function possibleIn({ folders, overtaken }: TenureHistory): Folder[] {
-  return [...overtaken.map(({ folder }) => folder), ...folders];
 }
 
 function isSame(left: Folder, right: Folder): boolean {

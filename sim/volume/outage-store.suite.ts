@@ -12,11 +12,13 @@ import {
   type StoreRequest,
   type VolumeStart,
 } from '../../src/volume/core/protocol.ts';
-import { statedBytes, viewOf } from '../../src/volume/core/sqlite-format.ts';
+import { statedBytes } from '../../src/volume/core/sqlite-format.ts';
 import { type Shipment, VolumeQueue } from '../../src/volume/store/queue.ts';
+import type { VolumeBatch } from '../../src/volume/store/volume-batch.ts';
 import { volumeLimits } from '../../src/volume/tables/limits.ts';
 import { METADATA_TABLES, storeInode } from '../../src/volume/tables/metadata-schema.ts';
 import { MetadataTable } from '../../src/volume/tables/metadata-table.ts';
+import { pagesOfPart } from '../../src/volume/tables/page-parts.ts';
 import { Content } from './folder.ts';
 import { AMPLE } from './kernel.ts';
 import { Crash, ROOT_INODE } from './memory-store.suite.ts';
@@ -112,26 +114,28 @@ export class OutageStore {
       if (!this.hasMajority || this.transactionsLeft === 0) throw new Crash();
     };
     const read = (question: Reading) => this.#read(question);
-    return new VolumeQueue({ send, read, scope: this.#scope });
+    return new VolumeQueue({ send, read, scope: this.#scope, allowsJoint: () => false });
   }
 
   async #commit(shipment: Shipment): Promise<void> {
     if (shipment.kind === 'probe') return;
     if (shipment.kind === 'task') return await shipment.run();
-    if (shipment.kind === 'folder') return await this.#table.commit(shipment, []);
+    if (shipment.kind === 'batch') return await this.#commitBatch(shipment);
     let content = this.#databases.get(shipment.token) ?? new Content();
     // Only a file that was bytes is reloaded here, so nothing reads the old pages.
     if (shipment.kind === 'reload') content = new Content();
     if (shipment.kind === 'fill') content = content.written(content.size, shipment.data);
-    if (shipment.kind === 'pages') {
-      const parts = Buffer.concat(shipment.takeParts());
-      for (let at = 4; at < parts.length; at += 4 + PAGE_BYTES) {
-        const position = (viewOf(parts).getUint32(at - 4, true) - 1) * PAGE_BYTES;
-        content = content.written(position, parts.subarray(at, at + PAGE_BYTES));
-      }
-      content = content.resized(statedBytes(content.read(0, 100)));
-    }
     this.#databases.set(shipment.token, content);
+  }
+
+  async #commitBatch({ files, commits }: VolumeBatch): Promise<void> {
+    if (files !== null) await this.#table.commit(files, []);
+    for (const [token, commit] of commits) {
+      let content = this.#databases.get(token) ?? new Content();
+      for (const [page, bytes] of pagesOfPart(Buffer.concat(commit.takeParts())))
+        content = content.written((page - 1) * PAGE_BYTES, bytes);
+      this.#databases.set(token, content.resized(statedBytes(content.read(0, 100))));
+    }
   }
 
   async #read(question: Reading): Promise<unknown> {

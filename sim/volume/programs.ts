@@ -64,8 +64,6 @@ export class Programs {
   readonly #fsync: FsyncPromise | null;
   /** The rule whose promise the programs rely on. */
   #rule: WaitRule;
-  /** The folder after the last call that has begun. */
-  #reached: Folder;
 
   /**
    * Compares the volume with the model. Another core reads it, so that the programs' starts cold.
@@ -83,7 +81,6 @@ export class Programs {
     const ports = { scratch: memoryScratch(), excluded: null, nowNs, ...(waits && { waits }) };
     this.#rule = waits?.rule ?? 'strict';
     this.#fsync = this.#rule === 'fsync' ? new FsyncPromise() : null;
-    this.#reached = found;
     this.#kernel = new SimulatedKernel(store, start, ports);
     this.#kernel.onNoSpace = parts.onNoSpace ?? null;
     this.#recording = new Recording(found, draw);
@@ -131,7 +128,6 @@ export class Programs {
         // The other calls take effect before this call, or after its commit.
         hasCommitted ||= awaits === 'commit';
         if (hasCommitted) recording.folder = moved.folder;
-        this.#reached = this.folder;
         await other();
         if (hasCommitted) {
           moved.folder = this.folder;
@@ -160,7 +156,6 @@ export class Programs {
       this.#recording.folder = after(this.folder, commit);
     }
     for (const folder of possible) model.onCall(tenure, folder);
-    this.#reached = this.folder;
     await this.#kernel.callTogether(commits);
     if (!isGated) this.#onPromise(this.folder);
     if (proxied !== undefined && !isInsideCommit(this.folder)) proxied.onReturned();
@@ -184,17 +179,13 @@ export class Programs {
 
   #onPromise(folder: Folder): void {
     const { model, tenure } = this.#parts;
-    this.#fsync?.onPromise();
     check(model.onPromise(tenure, folder));
   }
 
   #onCall({ call, folder }: RecordedCall): void {
     const { model, tenure } = this.#parts;
-    const before = { folder: this.#reached, position: model.positionOf(tenure) };
-    this.#reached = folder;
     model.onCall(tenure, folder);
-    for (const placed of this.#fsync?.onCall(call, before) ?? [])
-      model.onOvertaking(tenure, placed);
+    this.#fsync?.onCall(call);
   }
 
   async #call(recorded: RecordedCall, rule: WaitRule): Promise<void> {

@@ -12,6 +12,7 @@ import {
 } from '../../../src/database/history/table-records.ts';
 import { type BaseFile, PAGE_BYTES } from '../../../src/sqlite/pages/base-file.ts';
 import { toPlain } from '../../../src/sqlite/pages/first-page.ts';
+import { MetadataSql } from '../../../src/volume/past/metadata-sql.ts';
 
 /** The pages of a database. A copy of them in another group has the same content. */
 export interface Content {
@@ -41,6 +42,10 @@ const SCHEMA_VERSION = { from: 40, to: 44 };
 /** These tables name groups and log indexes, so a recovery that goes back rewrites them. */
 const REWRITTEN_TABLES = ['position', 'token'];
 
+/** https://www.sqlite.org/fileformat.html#b_tree_pages */
+const TABLE_LEAF = 13;
+const CELL_COUNT_AT = 3;
+
 const COLUMN = { volumeId: 1, links: 4, token: 11 };
 
 /** Reads all pages. @throws what `pages` throws */
@@ -67,7 +72,33 @@ export function contentOf(pages: BaseFile): Content {
   }
   const id = textIn([...recordsIn(pages, volume)][0]?.[COLUMN.volumeId]);
   const folder = id === '' ? null : { tokens, blobs: [...liveBlobsIn(pages)] };
-  return { sum: sumOf(pages, kept), visibleSum: visibleSum + Number(id !== ''), folder };
+  const sum = hasRedoRows(pages) ? sumOfRows(pages) : sumOf(pages, kept);
+  return { sum, visibleSum: visibleSum + Number(id !== ''), folder };
+}
+
+function hasRedoRows(pages: BaseFile): boolean {
+  const root = rootPageOf(pages, 'redo');
+  if (root === null) return false;
+  const bytes = Buffer.alloc(PAGE_BYTES);
+  pages.read(root, bytes, 0);
+  return bytes.readUInt16BE(CELL_COUNT_AT) > 0 || bytes[0] !== TABLE_LEAF;
+}
+
+/** A recovery also rewrites the groups in the rows of `redo`, which have many pages. */
+function sumOfRows(pages: BaseFile): number {
+  const view = (page: number): Buffer => {
+    const bytes = Buffer.alloc(PAGE_BYTES);
+    pages.read(page, bytes, 0);
+    return bytes;
+  };
+  using sql = new MetadataSql({ pageCount: pages.pageCount, view, write: () => {} });
+  const tables = [...sql.rows("SELECT name FROM sqlite_schema WHERE type = 'table'")];
+  let sum = 0;
+  for (const table of tables.filter((one) => !REWRITTEN_TABLES.includes(one)))
+    for (const row of sql.select(`SELECT ${table === 'redo' ? 'token, pages' : '*'} FROM ${table}`))
+      for (const value of Object.values(row))
+        sum = crc32(value instanceof Uint8Array ? value : String(value), sum);
+  return sum;
 }
 
 function sumOf(pages: BaseFile, numbers: readonly number[]): number {

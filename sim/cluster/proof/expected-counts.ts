@@ -49,6 +49,7 @@ export const EXPECTED_COUNTS: readonly ExpectedCounts[] = [
     stories: 'objects/',
     some: ['archive objects repaired', 'archive lies judged', 'archives left alone'],
   },
+  { stories: 'joint/', some: ['joint batches'] },
   { stories: 'recovery/', some: ['recoveries'] },
   { stories: 'redundancy/', some: ['redundancy: reports'] },
   { stories: 'rescue/', some: ['copies refused', 'past kept', 'undos gone'] },

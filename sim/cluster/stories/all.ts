@@ -11,6 +11,7 @@ import { CONSISTENT_STORIES } from '../consistent/stories.ts';
 import { CROWDED_STORIES } from '../crowded/story.ts';
 import { DISK_STORIES } from '../disks/story.ts';
 import { FAILOVER_STORIES } from '../failover/stories.ts';
+import { JOINT_STORIES } from '../joint/stories.ts';
 import { KEEP_FREE_STORIES } from '../keep-free/stories.ts';
 import { MANAGE_STORIES } from '../manage/stories.ts';
 import { MEMORY_STORIES } from '../memory/stories.ts';
@@ -40,6 +41,7 @@ export const STORIES: readonly Story[] = [
   ...CLIENT_STORIES,
   ...APPLICATION_STORIES,
   ...VOLUME_STORIES,
+  ...JOINT_STORIES,
   ...TWO_FAULTS_STORIES,
   ...BLOB_STORIES,
   ...ATTACH_STORIES,

@@ -65,7 +65,7 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
       [
         'volume/store/shipper.ts',
         'this.#queue.push({',
-        "this.#queue.splice('token' in shipment && this.open?.add ? -1 : Infinity, 0, {",
+        'this.#queue.splice(shipment.soleCommit && this.open?.files ? -1 : Infinity, 0, {',
       ],
     ],
   },
@@ -130,7 +130,7 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
   },
   'volume: gate reads pages before their commit': {
     story: 'src/volume/store/queue.test.ts',
-    edits: [[QUEUE, 'one.changesAnyOf(asked.numbers)', 'false']],
+    edits: [[QUEUE, '?.changesAnyOf(asked.numbers) === true', ' === null']],
   },
   'volume: a read overtakes a write': {
     story: 'script/read-own-write',
@@ -224,8 +224,8 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
     edits: [
       [
         QUEUE,
-        "earlier.kind === 'pages' &&",
-        "earlier.kind === 'folder' ? later.kind === 'pages' :",
+        "earlier.kind === 'batch' &&",
+        "earlier.files ? Boolean(later.soleCommit) : earlier.kind === 'batch' &&",
       ],
     ],
   },

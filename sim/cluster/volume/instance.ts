@@ -39,6 +39,7 @@ export class VolumeInstance implements ApplicationInstance {
   readonly mount: GatedMount | null;
   /** Its programs, once they have stopped working by themselves. */
   idle: Programs | null = null;
+  stagesCommits = true;
   readonly #durability: VolumeStore['runDurability'];
   #callsLeft = Infinity;
   #programs: Programs | null = null;
@@ -95,6 +96,7 @@ export class VolumeInstance implements ApplicationInstance {
     const start = draw.percent(15)
       ? { ...given, limits: { ...given.limits, commitPages: 12 } }
       : given;
+    this.stagesCommits = start === given;
     const nowNs = (): bigint => BigInt(Math.floor(node.clock.calendar())) * 1_000_000n;
     const beforeCall = (call: FileCall, isPromise: boolean): void => {
       if (isPromise) world.onPromise(call.kind, machine.number);

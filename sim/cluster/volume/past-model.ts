@@ -6,7 +6,7 @@
 import { must } from '../../../src/base/pure/assert.ts';
 import type { GroupId } from '../../../src/base/pure/ids.ts';
 import type { Folder } from '../../volume/folder.ts';
-import { difference, type PlacedFolder, VolumeModel } from '../../volume/model.ts';
+import { difference, VolumeModel } from '../../volume/model.ts';
 import { firstFolder } from './folders.ts';
 
 /** The times that a time may stand for, given how far the clocks are off. */
@@ -134,11 +134,6 @@ class ObservedModel extends VolumeModel {
     if (this.#last?.names !== folder.names || this.#last.inodes !== folder.inodes)
       this.#onSeen({ kind: 'call', tenure, folder });
     this.#last = folder;
-  }
-
-  override onOvertaking(tenure: number, placed: PlacedFolder): void {
-    super.onOvertaking(tenure, placed);
-    this.#onSeen({ kind: 'call', tenure, folder: placed.folder });
   }
 
   override onPromise(tenure: number, folder: Folder): string | null {

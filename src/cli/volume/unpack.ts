@@ -28,6 +28,7 @@ import {
 } from '../../volume/core/sqlite-format.ts';
 import type { AccessCopier, OriginalFile } from '../../volume/fuse/copy-access.ts';
 import { pathUnder } from '../../volume/fuse/disk-files.ts';
+import { HAS_BLOBS } from '../../volume/tables/extents.ts';
 import {
   BLOCK_BYTES,
   blockAt,
@@ -175,7 +176,8 @@ export class Unpacker implements Disposable {
   }
 
   #bytesInExtents(ino: InodeNumber): number {
-    if (this.#format < METADATA_FORMAT) return 0;
+    const [table] = this.#select(HAS_BLOBS);
+    if (table === undefined) return 0;
     const sql = 'SELECT total(stop - start) AS bytes FROM extent WHERE ino = ?';
     const [row] = this.#select(sql, BigInt(ino));
     return Number(row?.['bytes']);

@@ -9,6 +9,7 @@ import {
   placeTime,
   timeText,
 } from '../../database/history/moment.ts';
+import type { PageFile } from '../../database/history/page-file.ts';
 import { type Resolved, Timeline } from '../history/timeline.ts';
 import { groupsIn, type Keyed } from './holders.ts';
 import type { Archived, Span } from './manifest.ts';
@@ -21,6 +22,8 @@ export interface Choice {
   readonly moment: Moment;
   /** Set if the state may not be the one that the user expects. */
   readonly warning: string | null;
+  /** Makes a last change to the rebuilt state, which another database has stored for it. */
+  readonly finish?: (pages: PageFile) => void;
 }
 
 /** The databases that a cluster had at one moment, by name. */

@@ -37,6 +37,7 @@ export interface OwnState extends GroupState {
   readonly name: string;
   readonly settings: Partial<DatabaseSettings>;
   readonly isFirst: boolean;
+  readonly begins: Index;
 }
 
 /** The newest consistent state that the node has of a subject. */

@@ -45,7 +45,7 @@ export const ENTRY_FORMAT = 4;
  * What this release announces as `Hello.entryFormat`. It is raised by every release that stores
  * something which the one before would misread: 3 is release 0.3, 4 is release 0.4, and so on.
  */
-export const RELEASE_FORMAT = 8;
+export const RELEASE_FORMAT = 9;
 
 /** The `RELEASE_FORMAT` of the oldest release that `membership/admission.ts` accepts as a peer. */
 export const PEER_FORMAT_MIN = 7;

@@ -3,6 +3,7 @@
  * is simply repeated.
  */
 
+import { must } from '../../base/pure/assert.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { Change } from '../../cluster/catalog/ask.ts';
 import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
@@ -17,7 +18,8 @@ import type { RebuiltPages } from '../../volume/past/moment.ts';
 import { KEEP_JOURNALS } from '../../volume/past/restore-attempt.ts';
 import { interimName, recordsOf } from '../../volume/tables/databases.ts';
 import { storePositions } from '../../volume/tables/positions.ts';
-import { drop, type RecoveryParts, replace } from './replace.ts';
+import { moveRedo, type Redo } from '../../volume/tables/redo.ts';
+import { beginningOf, drop, type RecoveryParts, replace } from './replace.ts';
 
 /** The state of a SQLite file, and the group that it is from. */
 export interface InstalledFile {
@@ -34,6 +36,8 @@ export interface InstalledVolume {
   readonly metadata: RebuiltPages;
   readonly settings: Partial<DatabaseSettings>;
   readonly files: ReadonlyMap<DatabaseToken, InstalledFile>;
+  /** The rows of a joint batch that the files may lack. The first tenure commits them. */
+  readonly redo: readonly Redo[];
 }
 
 /** Drops the databases of a volume that have none of the tokens. */
@@ -50,7 +54,7 @@ export async function dropUnused(
 export async function installVolume(
   parts: RecoveryParts,
   volume: string,
-  { metadata, settings, files }: InstalledVolume,
+  { metadata, settings, files, redo }: InstalledVolume,
 ): Promise<DatabaseRecord> {
   const { agent, node, clock, scope } = parts;
   // No node would take the metadata while a blob is neither there nor known to be lost.
@@ -78,16 +82,19 @@ export async function installVolume(
       BigInt(file.isFirst),
     ]);
   }
+  const replacement = { ...metadata, name: metadataDatabaseOf(volume), settings };
+  const begins = redo.length === 0 ? undefined : beginningOf(parts, replacement);
+  if (begins !== undefined) statements.push(...movesOf(parts, volume, { redo, begins }));
   withMetadataSql(metadata.pages, (run) => {
     for (const statement of statements) run(...statement);
   });
-  return (await replace(parts, { ...metadata, name: metadataDatabaseOf(volume), settings })).made;
+  return (await replace(parts, { ...replacement, begins })).made;
 }
 
 /** Returns a state as that of a new attached volume. */
 export function renamedTo(
   volume: string,
-  { metadata, settings, files }: InstalledVolume,
+  { metadata, settings, files, redo }: InstalledVolume,
 ): InstalledVolume {
   const {
     claim: _claim,
@@ -99,5 +106,18 @@ export function renamedTo(
     const own = { ...file.settings, volume: `${volume}/${token}` };
     return [token, { ...file, name: `${volume}-${number + 1}`, settings: own }] as const;
   });
-  return { metadata, settings: { ...settings, volume, attached }, files: new Map(renamed) };
+  return { metadata, settings: { ...settings, volume, attached }, files: new Map(renamed), redo };
+}
+
+/** Returns the statements that keep `redo` valid in a copy of the metadata that `begins` there. */
+function movesOf(
+  { agent }: RecoveryParts,
+  volume: string,
+  { redo, begins }: { readonly redo: readonly Redo[]; readonly begins: Index },
+): Change[] {
+  const installed = recordsOf(agent.catalog, volume);
+  return redo.map((row) => {
+    const file = must(installed.get(row.token), () => `${row.token} is not installed`);
+    return moveRedo(row, { metadata: { begins }, file });
+  });
 }

@@ -204,7 +204,7 @@ function ownStateOf(
   token: string | null,
   isCurrent: boolean,
 ): OwnState {
-  const { id: group, name, lineage } = record;
+  const { id: group, name, lineage, begins } = record;
   return {
     group,
     index,
@@ -213,5 +213,6 @@ function ownStateOf(
     name: String(name),
     settings: settingsAnew(record),
     isFirst: group === lineage,
+    begins,
   };
 }

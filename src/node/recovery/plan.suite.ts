@@ -28,6 +28,7 @@ export function stateOf(first: Partial<OwnState>, ...files: Partial<OwnState>[])
     name: '',
     settings: {},
     isFirst: true,
+    begins: 0,
   };
   const end = { index: 10, digest: 'end' };
   return {

@@ -19,6 +19,7 @@ import type {
 import type { Recovery } from '../../cluster/databases/recovery.ts';
 import { publish } from '../../cluster/history/publish.ts';
 import { warningsOf } from '../../cluster/history/undos.ts';
+import { farAbove } from '../../cluster/local/log-indexes.ts';
 import { moved } from '../../database/state/failure.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
@@ -42,6 +43,8 @@ export interface ComparedArchive extends ArchiveSource {
 interface Replacement extends RebuiltPages {
   readonly name: string;
   readonly settings: Partial<DatabaseSettings>;
+  /** A result of `beginningOf`, if the pages must know where their log begins. */
+  readonly begins?: Index | undefined;
 }
 
 /** Whether this recovery has made the group. */
@@ -71,7 +74,7 @@ export function reportOtherPast(parts: RecoveryParts, choice: ArchiveChoice): Pr
 /** Loads or creates a database. Returns its new group, and the index at which that begins. */
 export async function replace(
   parts: RecoveryParts,
-  { name, pages, point, settings }: Replacement,
+  { name, pages, point, settings, begins }: Replacement,
 ): Promise<{ made: DatabaseRecord; index: Index }> {
   const { agent } = parts;
   const old = agent.named.get(name)?.record;
@@ -82,10 +85,16 @@ export async function replace(
     point,
     settings: agent.named.has(name) ? {} : settingsForNodes(parts, name, settings),
     check: () => {},
-    lastIndex: Math.max(point.index, old?.jumps.at(-1)?.[1] ?? old?.begins ?? 0),
+    lastIndex: lastIndexOf(point, old),
+    begins,
     operation: {},
   });
   return { made: must(made, () => `No database was made for ${name}`), index };
+}
+
+/** Chooses an index at which the log of a replacement can begin. */
+export function beginningOf({ agent, random }: RecoveryParts, { name, point }: Replacement): Index {
+  return farAbove(lastIndexOf(point, agent.named.get(name)?.record), random);
 }
 
 /** Drops a database, unless it is `main`. */
@@ -107,7 +116,12 @@ export async function giveName(
   if (record !== undefined) await move(parts, record, name);
 }
 
-function isUsable(parts: RecoveryParts, record: DatabaseRecord): boolean {
+function lastIndexOf({ index }: RebuiltPages['point'], old: DatabaseRecord | undefined): Index {
+  return Math.max(index, old?.jumps.at(-1)?.[1] ?? old?.begins ?? 0);
+}
+
+/** Whether the group has a log that this recovery continues, or has made. */
+export function isUsable(parts: RecoveryParts, record: DatabaseRecord): boolean {
   return record.id in parts.recovery.jumps || isMadeAnew(parts, record);
 }
 

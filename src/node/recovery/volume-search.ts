@@ -109,10 +109,11 @@ export class VolumeSearch {
       if (end === null) return null;
       if (end !== undefined) files.set(token, end);
     }
+    const stamps = files.values().map(({ line }) => line.stampOf(line.lastCommit) ?? 0);
     return {
       metadata,
       files,
-      clockMs: facts.clockMs,
+      clockMs: Math.max(facts.clockMs, ...stamps),
       sum: facts.sum,
       isMovedIn: facts.positions !== null,
     };

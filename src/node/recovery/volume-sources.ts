@@ -3,6 +3,7 @@
 import { parentOf, replaceFile } from '../../base/disk/replace-file.ts';
 import { must } from '../../base/pure/assert.ts';
 import { decodeText, encodeText } from '../../base/pure/bytes.ts';
+import { CleanupStack } from '../../base/pure/cleanup-stack.ts';
 import { nullIf } from '../../base/system/failures.ts';
 import { groupOf } from '../../cluster/archive/manifest.ts';
 import { damageOf } from '../../cluster/archive/reader.ts';
@@ -16,6 +17,8 @@ import type { PageFile } from '../../database/history/page-file.ts';
 import type { StatePlace } from '../../sqlite/pages/state-directory.ts';
 import type { DatabaseToken } from '../../volume/core/protocol.ts';
 import { type ArchivedMoment, choiceOf } from '../../volume/past/from-archive.ts';
+import { redoIn } from '../../volume/past/redo-pages.ts';
+import { isRedoFor } from '../../volume/tables/redo.ts';
 import type { InstalledFile, InstalledVolume } from './install-volume.ts';
 import { ownPagesOf, placeOfCopy } from './own-pages.ts';
 import type { RecoveryParts } from './replace.ts';
@@ -43,7 +46,13 @@ export async function volumeFromNode(
     const token = must(state.token, () => `${state.name} has no token`);
     files.set(token, { ...state, content: stays ? state.index : () => ownPagesOf(parts, state) });
   }
-  return { metadata: await ownPagesOf(parts, metadata), settings: metadata.settings, files };
+  const rebuilt = await ownPagesOf(parts, metadata);
+  using unused = new CleanupStack();
+  const redo = redoIn(unused.use(rebuilt.pages)).filter((row) =>
+    others.some((file) => file.token === row.token && isRedoFor(row, { metadata, file })),
+  );
+  unused.move();
+  return { metadata: rebuilt, settings: metadata.settings, files, redo };
 }
 
 /** Downloads all SQLite files, so that any damage shows before a change. @throws {QuorliteError} */
@@ -67,7 +76,7 @@ export async function volumeFromArchive(
       loadCopy(place, (bytes) => makePages(parts, bytes));
     files.set(token, { group: groupOf(key), isFirst: key === lineage, name, settings, content });
   }
-  return { metadata, settings: metadata.group.settings, files, damage };
+  return { metadata, settings: metadata.group.settings, files, redo: [], damage };
 }
 
 /** Durably notes the damage of a state, for an attempt that finds the state installed. */

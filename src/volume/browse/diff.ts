@@ -126,9 +126,10 @@ async function isSameDatabase(
 ): Promise<boolean> {
   const before = await views.before.stat(token);
   const now = await views.now.stat(token);
-  if (before.group === now.group) return now.index <= before.index;
+  if (before.group === now.group && before.index !== null && now.index !== null)
+    return now.index <= before.index;
   if (before.pageCount !== now.pageCount) return false;
-  // A restore or a load has replaced the database, perhaps with the same pages.
+  // A restore or a load may have replaced the database with the same pages.
   using earlier = await views.before.open(token);
   using present = await views.now.open(token);
   const others = pagesOf(present);

@@ -20,7 +20,7 @@ import {
   type PastRecord,
 } from '../past/from-history.ts';
 import { filesIn, type MetadataFile } from '../past/metadata-files.ts';
-import { type FileState, findFiles, NotMovedIn } from '../past/moment.ts';
+import { type FileState, findFiles, NotMovedIn, rebuildFile } from '../past/moment.ts';
 import { isWhole, databaseOf } from '../past/snapshot-bytes.ts';
 import type { VolumeParts } from '../tables/group.ts';
 import { MetadataTree } from './metadata-tree.ts';
@@ -144,18 +144,19 @@ class KeptMoment {
   }
 
   async #stat(token: DatabaseToken, signal: AbortSignal): Promise<SqliteState> {
-    const { group, index } = await this.#stateOf(token, signal);
+    const state = await this.#stateOf(token, signal);
     let pageCount = this.#pageCounts.get(token);
     if (pageCount === undefined) {
-      pageCount = await pageCountOf({ ...this.#parts, signal }, { group, index });
+      pageCount = await pageCountOf({ ...this.#parts, signal }, state);
       this.#pageCounts.set(token, pageCount);
     }
-    return { group: group.id, index, pageCount };
+    const index = state.redo === undefined ? state.index : null;
+    return { group: state.group.id, index, pageCount };
   }
 
   async #open(token: DatabaseToken, signal: AbortSignal): ReturnType<VolumeView['open']> {
-    const { group, index } = await this.#stateOf(token, signal);
-    const { pages } = await this.#past.filesFor({ ...this.#parts, signal }).rebuild(group, index);
+    const state = await this.#stateOf(token, signal);
+    const { pages } = await rebuildFile(this.#past.filesFor({ ...this.#parts, signal }), state);
     using opening = new CleanupStack();
     const database = databaseOf(token, opening.use(pages));
     if (!isWhole(database)) throw lacksDatabase();

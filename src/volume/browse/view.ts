@@ -15,7 +15,8 @@ import { type BytePath, spell } from './spelling.ts';
 /** A state of a SQLite file. No commit of that state is after `index`. */
 export interface SqliteState {
   readonly group: GroupId;
-  readonly index: Index;
+  /** Null if the state has a joint batch, which may be at any later index, or at none. */
+  readonly index: Index | null;
   readonly pageCount: number;
 }
 

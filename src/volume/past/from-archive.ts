@@ -29,6 +29,7 @@ import {
   type PastFiles,
   type VolumeMoment,
 } from './moment.ts';
+import { applyRedo } from './redo-pages.ts';
 
 /** Asks an archive for a volume, or for one path of it. */
 export interface ArchiveRequest {
@@ -67,9 +68,10 @@ export async function momentFromArchive(
 }
 
 /** Returns the way to a state that the archive has. */
-export function choiceOf({ group, index }: FileState<Keyed>): Choice {
+export function choiceOf({ group, index, redo }: FileState<Keyed>): Choice {
   const span = must(spanWith(group, index), () => `No span of ${group.key} has ${index}`);
-  return { archived: group, span, moment: { ...LATEST, index }, warning: null };
+  const choice = { archived: group, span, moment: { ...LATEST, index }, warning: null };
+  return redo === undefined ? choice : { ...choice, finish: (pages) => applyRedo(pages, redo) };
 }
 
 /** Whether an error says that a state is not kept. */

@@ -41,6 +41,7 @@ import {
   type PastGroup,
   type VolumeMoment,
 } from './moment.ts';
+import { pageCountAfter } from './redo-pages.ts';
 
 /** A moment of a volume, or the end of a metadata database's group that a restore has replaced. */
 export type VolumeTarget = { readonly volume: string } & (
@@ -119,6 +120,7 @@ export async function metadataFromHistory(
   const filesFor: PastMetadata['filesFor'] = (asking) => ({
     groups,
     blobs: node.blobs.ofVolume(target.volume),
+    areLeftOut: target.kind === 'undo' && since !== null,
     scan: (group, position, bounds) =>
       read(asking, group, async (source) => {
         if (isSkipped(group, kept.get(group.id) ?? position))
@@ -141,8 +143,10 @@ export async function metadataFromHistory(
 /** Returns the size of a SQLite file's state, without rebuilding it. @throws {QuorliteError} */
 export async function pageCountOf(
   parts: AskingParts,
-  { group, index }: FileState<PastRecord>,
+  { group, index, redo }: FileState<PastRecord>,
 ): Promise<number> {
+  const pageCount = redo === undefined ? null : pageCountAfter(redo);
+  if (pageCount !== null) return pageCount;
   using pages = makeSparsePages(parts);
   return await withSource(parts, currentRecordOf(parts, group), (source) =>
     pageCountAt(source, index, pages),

@@ -18,6 +18,7 @@ import {
   METADATA_FORMAT,
   PLAIN_METADATA_FORMAT,
 } from '../tables/metadata-schema.ts';
+import { DROP_REDO } from '../tables/redo.ts';
 import { ALL_EXTENTS, type FileExtent } from './metadata-files.ts';
 import { MetadataSql } from './metadata-sql.ts';
 
@@ -45,7 +46,7 @@ export async function inlineExtents(pages: PageFile, parts: InlineParts): Promis
   await writeBlocks(sql, parts).catch((cause: unknown) => {
     throw cause instanceof QuorliteError ? notInlined(cause.code, cause.message) : cause;
   });
-  for (const change of DROP_BLOBS) run(...change);
+  for (const change of [...DROP_BLOBS, DROP_REDO]) run(...change);
   run(`UPDATE volume SET format = ${PLAIN_METADATA_FORMAT}`);
   if (run("SELECT 'some' FROM xattr") === null) run('DROP TABLE xattr');
   else for (const change of ADD_XATTRS) run(...change);

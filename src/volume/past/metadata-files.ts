@@ -4,6 +4,7 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import type { BlobRef } from '../../database/blobs/format.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { type DatabaseToken, type Extent, type InodeNumber, ROOT } from '../core/protocol.ts';
+import { HAS_BLOBS } from '../tables/extents.ts';
 import { METADATA_FORMAT } from '../tables/metadata-schema.ts';
 import type { VolumePath } from '../tables/volume-path.ts';
 import { type MetadataPages, MetadataSql, withMetadataSql } from './metadata-sql.ts';
@@ -80,7 +81,7 @@ export function checkMetadataFormat(format: number): void {
 /** Yields the extents at and below a path, file by file. */
 export function* extentsIn(pages: MetadataPages, only: VolumePath): Generator<FileExtent> {
   using sql = new MetadataSql(pages);
-  if (sql.run("SELECT name FROM sqlite_schema WHERE name = 'extent'") === null) return;
+  if (sql.run(HAS_BLOBS) === null) return;
   const rows =
     only.length === 0
       ? sql.rows(`${ALL_EXTENTS} ${IN_ORDER}`)

@@ -6,6 +6,7 @@
  */
 
 import { must } from '../../base/pure/assert.ts';
+import { CleanupStack } from '../../base/pure/cleanup-stack.ts';
 import { hasCode, QuorliteError } from '../../base/pure/errors.ts';
 import { ABSORBED_MS } from '../../base/pure/readings.ts';
 import type { Holder } from '../../cluster/history/timeline.ts';
@@ -16,11 +17,13 @@ import type { Index } from '../../replication/raft/entry.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
 import type { DatabaseToken } from '../core/protocol.ts';
 import type { BlobReader } from '../tables/extent-contents.ts';
+import { isRedoFor } from '../tables/redo.ts';
 import type { VolumePath } from '../tables/volume-path.ts';
 import type { MetadataMoment } from './asked-moment.ts';
 import { type Cut, latestCut, type Scanned, type ScannedFile } from './cut.ts';
 import type { LabelledCommit, ScanBounds } from './label-scan.ts';
 import { filesIn, type MetadataFile } from './metadata-files.ts';
+import { applyRedo, redoIn } from './redo-pages.ts';
 
 /** A group that is or was a database of a volume. */
 export interface PastGroup extends Pick<Holder, 'name' | 'namedMs' | 'endedMs' | 'begins'> {
@@ -37,6 +40,8 @@ export interface RebuiltPages {
 export interface PastFiles<G extends PastGroup> {
   readonly groups: readonly G[];
   readonly blobs: BlobReader;
+  /** Set if the states that `scan` finds may be of other times than the metadata. */
+  readonly areLeftOut?: boolean;
   scan(group: G, position: Index, bounds: ScanBounds): Promise<Scanned>;
   rebuild(group: G, index: Index): Promise<RebuiltPages>;
 }
@@ -47,6 +52,8 @@ export interface FileState<G> {
   readonly index: Index;
   /** Set if `index` is that of a commit after the file's stored position. */
   readonly isCommit?: true;
+  /** Pages of a joint batch that the moment has, and that the state at `index` may lack. */
+  readonly redo?: Uint8Array;
 }
 
 /** A volume at one moment. Disposing it deletes the metadata's pages. */
@@ -115,7 +122,7 @@ export async function findMoment<G extends PastGroup>(
       metadata,
       only: goal.only,
       blobs: past.blobs,
-      rebuild: ({ group, index }) => past.rebuild(group, index),
+      rebuild: (file) => rebuildFile(past, file),
       [Symbol.dispose]: dispose,
     };
   } catch (error) {
@@ -139,16 +146,33 @@ export async function findFiles<G extends PastGroup>(
   }
   checkCertain(cut, metadata.point.index);
   const indexes = new Map(cut.included.map(({ file, index }) => [file, index]));
-  const stateOf = (file: PastFile<G>): FileState<G> => ({
-    group: must(file.group, () => `${file.name} has no group`),
-    index: must(indexes.get(file) ?? file.index, () => `${file.name} has no state`),
-    ...(indexes.has(file) && { isCommit: true }),
-  });
+  const batch = past.areLeftOut === true ? [] : redoIn(metadata.pages);
+  const stateOf = (file: PastFile<G>): FileState<G> => {
+    const group = must(file.group, () => `${file.name} has no group`);
+    const index = must(indexes.get(file) ?? file.index, () => `${file.name} has no state`);
+    if (indexes.has(file)) return { group, index, isCommit: true };
+    const redo = batch.find(({ token }) => token === file.token);
+    const isDue = redo !== undefined && isRedoFor(redo, { metadata: metadata.group, file: group });
+    return { group, index, ...(isDue && { redo: redo.pages }) };
+  };
   return {
     clockMs: cut.included.reduce((ms, one) => Math.max(ms, one.clockMs), metadata.point.clockMs),
     lack: lackOf(wanted, cut, goal.moment),
     files: new Map(wanted.map((file) => [file.token, stateOf(file)])),
   };
+}
+
+/** Rebuilds the state of a SQLite file. @throws as `PastFiles.rebuild` */
+export async function rebuildFile<G extends PastGroup>(
+  past: PastFiles<G>,
+  { group, index, redo }: FileState<G>,
+): Promise<RebuiltPages> {
+  const rebuilt = await past.rebuild(group, index);
+  using unused = new CleanupStack();
+  unused.use(rebuilt.pages);
+  if (redo !== undefined) applyRedo(rebuilt.pages, redo);
+  unused.move();
+  return rebuilt;
 }
 
 /** @throws {QuorliteError} `invalid-request` if the time may also stand for an earlier cut */

@@ -141,6 +141,7 @@ class RestoreAttempt {
     const kept: KeptDatabase[] = [];
     const statements: Change[] = [];
     for (const [token, file] of this.#plan.mayKeep ? moment.files : []) {
+      if (file.redo !== undefined) continue;
       const index = await keptIndexOf(this.#parts, [file.group.id, file.index]);
       if (index === null) continue;
       this.#kept.set(file.group.id, index);

@@ -21,6 +21,7 @@ import type { BlobPin } from '../../database/blobs/pins.ts';
 import { Pace } from '../../database/history/pace.ts';
 import type { PageConnection } from '../../database/pages/page-connection.ts';
 import { noData } from '../../database/requests/no-data.ts';
+import type { Index } from '../../replication/raft/entry.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import { DamagedPage } from '../../sqlite/pages/base-file.ts';
 import type { DatabaseToken } from '../core/protocol.ts';
@@ -29,6 +30,7 @@ import { momentFromHistory, type PastRecord, type VolumeTarget } from '../past/f
 import { blobsIn, extentsIn, filesIn } from '../past/metadata-files.ts';
 import type { MetadataPages } from '../past/metadata-sql.ts';
 import type { VolumeMoment } from '../past/moment.ts';
+import { redoIn, withRedo } from '../past/redo-pages.ts';
 import {
   metadataPagesOf,
   pagesOf,
@@ -41,7 +43,8 @@ import type { VolumeStore } from '../store/store.ts';
 import { checkVolume, recordsOf, whenSwitched } from '../tables/databases.ts';
 import type { BlobReader } from '../tables/extent-contents.ts';
 import type { VolumeParts } from '../tables/group.ts';
-import { checkEndNotLeftOut, checkNotLeftOut } from '../tables/left-out.ts';
+import { checkEndNotLeftOut, checkNotLeftOut, isLeftOut } from '../tables/left-out.ts';
+import { isRedoFor } from '../tables/redo.ts';
 import type { VolumePath } from '../tables/volume-path.ts';
 import type { VolumeImage } from './manage/image.ts';
 
@@ -76,11 +79,16 @@ interface SnapshotPart {
   readonly lost: Set<GroupId>;
 }
 
+type NamedDatabase = readonly [token: DatabaseToken, name: string, group: GroupId, begins: Index];
+
 interface Pinned {
   readonly token: DatabaseToken;
   readonly group: GroupId;
+  readonly begins: Index;
   readonly connection: PageConnection;
   pageCount: number;
+  /** The pages of a joint batch, which the database may lack. */
+  redo: Uint8Array | null;
 }
 
 /** The application waits at most this long for a node that has died during its snapshot. */
@@ -121,6 +129,7 @@ export class VolumeSnapshots {
     for (;;) {
       using stack = new CleanupStack();
       const snapshot = stack.use(await this.#takeSteady(volume, { only, lost }));
+      if (!(await isLeftOut(this.#parts, volume))) addRedo(snapshot.pinned);
       const damaged = await this.#prepare(snapshot, only);
       if (damaged === null) {
         stack.move();
@@ -226,11 +235,13 @@ export class VolumeSnapshots {
     const names = await this.#namesOf(volume);
     const tenure = new Tenure(this.#parts, 0);
     const readable = names.filter(([, , group]) => !lost.has(group));
-    const pinned = readable.map(([token, name, group]) => ({
+    const pinned: Pinned[] = readable.map(([token, name, group, begins]) => ({
       token,
       group,
+      begins,
       connection: tenure.connect(name, () => {}),
       pageCount: 0,
+      redo: null,
     }));
     const blobs = this.#parts.node.blobs.ofVolume(volume);
     const pin = blobs.pins.pin();
@@ -255,14 +266,14 @@ export class VolumeSnapshots {
     return { pieces, pin, pinned, image: imageOfPinned(pinned, blobs), [Symbol.dispose]: release };
   }
 
-  async #namesOf(volume: string): Promise<(readonly [DatabaseToken, string, GroupId])[]> {
+  async #namesOf(volume: string): Promise<NamedDatabase[]> {
     const { agent, operations } = this.#parts;
     await agent.catchUp(STEP_MS);
     await whenSwitched(this.#parts, volume);
     checkVolume(agent, volume);
     const metadata = operations.get(metadataDatabaseOf(volume)).record;
     const records = [['', metadata] as const, ...recordsOf(agent.catalog, volume)];
-    return records.map(([token, { name, id }]) => [token, String(name), id]);
+    return records.map(([token, { name, id, begins }]) => [token, String(name), id, begins]);
   }
 
   /** Returns null if the holder does not answer. It is then about to lose its tenure. */
@@ -297,6 +308,15 @@ async function renew(pinned: readonly Pinned[]): Promise<boolean> {
     isSame &&= content === 'same';
   }
   return isSame;
+}
+
+/** Completes a joint batch that is on its way, or whose tenure has ended. */
+function addRedo(pinned: readonly Pinned[]): void {
+  const metadata = must(pinned[0], () => 'The snapshot lacks the folder');
+  for (const redo of redoIn(metadataOf(pinned))) {
+    const file = pinned.find(({ token }) => token === redo.token);
+    if (file !== undefined && isRedoFor(redo, { metadata, file })) file.redo = redo.pages;
+  }
 }
 
 /** Yields the metadata database, which is the first, and the files under a path. */
@@ -336,6 +356,7 @@ function metadataOf([first]: readonly Pinned[]): MetadataPages {
   return metadataPagesOf(databaseOf(must(first, () => 'The snapshot lacks the folder')));
 }
 
-function databaseOf({ token, connection, pageCount }: Pinned): SnapshotDatabase {
-  return { token, pageCount, read: (first, count) => connection.read(first, count) };
+function databaseOf({ token, connection, pageCount, redo }: Pinned): SnapshotDatabase {
+  const read: SnapshotDatabase['read'] = (first, count) => connection.read(first, count);
+  return { token, ...(redo === null ? { pageCount, read } : withRedo({ pageCount, read }, redo)) };
 }

@@ -21,6 +21,7 @@ function mountWith(rule: WaitRule) {
     scope,
     send: () => Promise.resolve(),
     read: () => Promise.resolve(null),
+    allowsJoint: () => false,
   });
   const activity = new VolumeActivity({ volume: 'v', scope, term: 1, queue, waits: { rule } });
   const pass = (ms: number) => Promise.resolve().then(() => clock.pass(ms));

@@ -1,10 +1,10 @@
+import { assert } from '../../base/pure/assert.ts';
 import { pageCountIn } from '../../sqlite/pages/first-page.ts';
 import { type DatabaseToken, PAGE_BYTES, PIECE_BYTES } from '../core/protocol.ts';
 import { type NumberedPage, partOf } from '../tables/page-parts.ts';
 
 /** One transaction of a file's database: a commit, or small ones that follow each other. */
 export class CommitBatch {
-  readonly kind = 'pages';
   readonly token: DatabaseToken;
   /** The size of all its commits. A page counts each time, so that every backlog fills up. */
   bytes = 0;
@@ -18,9 +18,9 @@ export class CommitBatch {
     this.token = token;
   }
 
-  /** Whether a commit of `bytes` to the database `token` can join. */
-  accepts(token: DatabaseToken, bytes: number): boolean {
-    return token === this.token && this.bytes + bytes <= PIECE_BYTES;
+  /** Whether a later change may depend on one of its commits. */
+  get hasReturned(): boolean {
+    return this.#returned > 0;
   }
 
   /**
@@ -45,6 +45,13 @@ export class CommitBatch {
     this.#returned++;
     this.bytes += pages.length * PAGE_BYTES;
     for (const [page, content] of pages) this.#pages.set(page, content);
+  }
+
+  /** Like `takeParts`, for a batch of at most one piece. */
+  takeOnlyPart(): Uint8Array {
+    const [part, ...others] = this.takeParts();
+    assert(part !== undefined && others.length === 0, () => `${this.bytes} bytes are not one part`);
+    return part;
   }
 
   /**

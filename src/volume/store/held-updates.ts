@@ -3,7 +3,7 @@
  * so that one transaction has the whole of each. A program may never end its update, so the table
  * `PATIENCE` limits the hold. Nothing here does I/O.
  *
- * A transaction is for one database, so what another thread does during a rewrite would divide it.
+ * Only a joint batch spans databases, so what another thread does during a rewrite may divide it.
  * The rewrite therefore takes effect at its last change. Each thread's changes keep their order.
  */
 
@@ -20,7 +20,7 @@ import {
   type UpdateMessage,
 } from '../core/protocol.ts';
 import { xattrBytesOf } from '../core/xattrs.ts';
-import { CTIME_BYTES } from '../tables/metadata-batch.ts';
+import { concernsDatabase, CTIME_BYTES } from '../tables/metadata-batch.ts';
 import { BLOCK_BYTES } from '../tables/metadata-schema.ts';
 import type { NumberedPage } from '../tables/page-parts.ts';
 import type { StagedCommit } from '../tables/staged-commit.ts';
@@ -220,7 +220,6 @@ export class HeldUpdates {
   #placeOf(change: VolumeChange): number {
     const all = this.#changes;
     if (change.kind !== 'changes' || !keepsDatabases(change)) return all.length;
-    if (change.mayOvertake) return all.findLastIndex(({ kind }) => kind !== 'commit') + 1;
     // A commit would divide a save, so the rest of the save goes before one that has not returned.
     return all.findLastIndex((one) => !this.#unreturned.has(one)) + 1;
   }
@@ -272,9 +271,7 @@ export function bytesOfChange(change: MetadataChange): number {
 
 /** Whether a change is of the metadata, and means nothing for any database. */
 function keepsDatabases(change: VolumeChange): boolean {
-  const isPlain = (one: MetadataChange): boolean =>
-    one.kind === 'inode' ? one.inode.database === null : one.kind !== 'release';
-  return change.kind === 'changes' && change.changes.every(isPlain);
+  return change.kind === 'changes' && !change.changes.some(concernsDatabase);
 }
 
 function isPartOf(change: VolumeChange, { ino, token }: OpenUpdate): boolean {

@@ -22,8 +22,8 @@ import { LostXattrs } from '../tables/lost-xattrs.ts';
 import { bytesOfName, METADATA_TABLES, PLAIN_METADATA_FORMAT } from '../tables/metadata-schema.ts';
 import { outwardTargetOf } from '../tables/volume-path.ts';
 import { bytesOfChange } from './held-updates.ts';
-import { JOINED_MAX } from './queue.ts';
 import type { VolumeStore } from './store.ts';
+import { JOINED_MAX } from './volume-batch.ts';
 
 /** What is moved in. */
 export interface MoveInSource {

@@ -9,13 +9,15 @@ import { holdOf, PACE_BYTES } from '../core/holds.ts';
 import { type Message, type MetadataChange, PAGE_BYTES } from '../core/protocol.ts';
 import { NO_WAIT } from '../core/waits.ts';
 import { VolumeQueue } from './queue.ts';
+import { nameOf } from './shipments.suite.ts';
 
 /** A queue with a write and a commit of page 2. A read returns the kinds of what was stored. */
 function writeAndCommit() {
   const stored: string[] = [];
   const queue = new VolumeQueue({
     scope: new Scope({ clock: new ManualClock(), logger: silentLogger }),
-    send: async ({ kind }) => void stored.push(await nextTurn(kind)),
+    send: async (one) => void stored.push(await nextTurn(nameOf(one))),
+    allowsJoint: () => true,
     read: () => Promise.resolve([...stored]),
   });
   const data = new Uint8Array(PAGE_BYTES);
@@ -28,25 +30,25 @@ function writeAndCommit() {
 test('a commit is stored after the writes before it', async () => {
   const { queue, stored } = writeAndCommit();
   await queue.durable();
-  assert.deepEqual(stored, ['folder', 'pages']);
+  assert.deepEqual(stored, ['folder', 'a']);
 });
 
 test('a read of pages waits only for a commit that changes them', async () => {
   const { queue } = writeAndCommit();
   const read = (page: number) => queue.answer({ kind: 'pages', token: 'a', numbers: [page] });
   assert.deepEqual(await read(3), []);
-  assert.deepEqual(await read(2), ['folder', 'pages']);
+  assert.deepEqual(await read(2), ['folder', 'a']);
 });
 
 /** A queue whose shipments reach a majority only when the test says so, and calls on it. */
-function manualQueue() {
+function manualQueue({ allowsJoint = true } = {}) {
   const clock = new ManualClock();
   const sending = new Map<string, () => void>();
   const returned: string[] = [];
   const queue = new VolumeQueue({
     scope: new Scope({ clock, logger: silentLogger }),
-    send: (one) =>
-      new Promise((resolve) => void sending.set('token' in one ? one.token : one.kind, resolve)),
+    send: (one) => new Promise((resolve) => void sending.set(nameOf(one), resolve)),
+    allowsJoint: () => allowsJoint,
     read: () => Promise.resolve(null),
   });
   const call = async (
@@ -59,14 +61,14 @@ function manualQueue() {
     void Promise.resolve(until && queue.holdReply(until)).then(() => returned.push(name));
     await nextTurn();
   };
-  const commit = (token: string, { waits = true, isPaced = false, pages = 1 } = {}) => {
+  const commit = (token: string, { waits = true, pages = 1 } = {}) => {
     const numbers = Array.from({ length: pages }, (_, at) => 2 + at);
     const stamp = { header: new Uint8Array(100), timeNs: 0n };
     const data = new Uint8Array(pages * PAGE_BYTES);
     return call(
       token,
       { kind: 'commit', token, stamp, numbers, data, isLast: true },
-      { mustWait: waits, isPaced },
+      { mustWait: waits, isPaced: false },
     );
   };
   const write = (bytes: number) => {
@@ -150,6 +152,7 @@ test('a read sees the held changes of its own file, and of no other', async () =
       scope: new Scope({ clock: new ManualClock(), logger: silentLogger }),
       send: () => assert.fail('The update is not held'),
       read: () => Promise.resolve(Buffer.from('abcd')),
+      allowsJoint: () => true,
     });
     queue.take({ kind: 'update', ino: 2, state: 'rewrite', token: null });
     queue.take({ kind: 'changes', changes: [change] });
@@ -161,26 +164,25 @@ test('a read sees the held changes of its own file, and of no other', async () =
   }
 });
 
-test('lines of a log between commits take two rounds, after 50 ms or at a sync', async () => {
+test('lines of a log between commits share a batch, after 50 ms or at a sync', async () => {
   for (const end of ['time', 'sync']) {
-    const { queue, clock, commit, store, sent } = manualQueue();
-    for (let position = 0; position < 5; position++) {
-      const changes = [{ kind: 'write', ino: 2, position, data: new Uint8Array(1) }] as const;
-      queue.take({ kind: 'changes', changes, mayOvertake: true });
+    const { queue, clock, commit, write, store, sent } = manualQueue();
+    for (let line = 0; line < 5; line++) {
+      await write(1);
       await commit('a', { waits: false });
     }
+    await store('folder');
     assert.deepEqual(sent(), []);
     if (end === 'time') clock.advance(50);
     else void queue.durable();
-    await store('folder');
-    await store('a');
+    await store('folder+a');
     assert.equal(queue.backlog.transactions, 0);
   }
 });
 
 test('a change overtakes a held commit only if the call of that commit waits', async () => {
   for (const waits of [true, false]) {
-    const { queue, commit, write, store, sent } = manualQueue();
+    const { queue, commit, write, store, sent } = manualQueue({ allowsJoint: false });
     queue.take({ kind: 'update', ino: 3, state: 'rewrite', token: null });
     await commit('a', { waits });
     void queue.holdReply('majority');
@@ -191,14 +193,66 @@ test('a change overtakes a held commit only if the call of that commit waits', a
   }
 });
 
-test('writers of two databases take turns, so that their commits share rounds', async () => {
-  const { commit, store, sent, returned } = manualQueue();
-  for (const token of 'ababa') await commit(token, { waits: false, isPaced: true });
-  for (const token of 'aa') await commit(token, { waits: false });
-  assert.equal(returned.join(''), 'abaaaa');
-  for (const token of 'abab') {
-    assert.deepEqual(sent(), [token]);
-    await store(token);
+/** Makes calls, of which only the last waits. Returns the transactions that they take. */
+async function transactionsOf(
+  call: (calls: ReturnType<typeof manualQueue>) => Promise<void>,
+  options: { allowsJoint?: boolean } = {},
+) {
+  const calls = manualQueue(options);
+  const names: string[] = [];
+  await call(calls);
+  void calls.queue.durable();
+  for (let [name] = calls.sent(); name !== undefined; [name] = calls.sent()) {
+    names.push(name);
+    await calls.store(name);
   }
-  assert.equal(returned.at(-1), 'b');
+  return names.join(' ');
+}
+
+const EARLY = { waits: false };
+
+test('commits to databases in turn share a batch from the third transaction on', async () => {
+  const inTurn = (tokens: string, options = {}) =>
+    transactionsOf(async ({ commit }) => {
+      for (const token of tokens) await commit(token, EARLY);
+    }, options);
+  assert.equal(await inTurn('ab'), 'a b');
+  assert.equal(await inTurn('abcabcab'), 'a a+b+c');
+  assert.equal(await inTurn('abab', { allowsJoint: false }), 'a b a b');
+});
+
+test('a joint batch has at most 1 MiB of commits', async () => {
+  const names = await transactionsOf(async ({ commit }) => {
+    for (const token of 'abcde') await commit(token, { ...EARLY, pages: 128 });
+  });
+  assert.equal(names, 'a b+c d+e');
+});
+
+test('a change of the link to a database shares no batch with a commit', async () => {
+  const names = await transactionsOf(async ({ queue, commit }) => {
+    for (const token of 'ab') await commit(token, EARLY);
+    queue.take({ kind: 'changes', changes: [{ kind: 'release', token: 'b' }] });
+    await commit('a', EARLY);
+  });
+  assert.equal(names, 'a b folder a');
+});
+
+test('a read sees the bytes in a joint batch, and waits for its pages', async () => {
+  const stored: string[] = [];
+  const queue = new VolumeQueue({
+    scope: new Scope({ clock: new ManualClock(), logger: silentLogger }),
+    send: async (one) => void stored.push(await nextTurn(nameOf(one))),
+    read: ({ kind }) => Promise.resolve(kind === 'bytes' ? Buffer.from('old') : [...stored]),
+    allowsJoint: () => true,
+  });
+  const data = new Uint8Array(PAGE_BYTES);
+  const stamp = { header: new Uint8Array(100), timeNs: 0n };
+  for (const token of 'abc')
+    queue.take({ kind: 'commit', token, stamp, numbers: [2], data, isLast: true });
+  const write = { kind: 'write', ino: 2, position: 0, data: Buffer.from('new') } as const;
+  queue.take({ kind: 'changes', changes: [write] });
+  const bytes = await queue.answer({ kind: 'bytes', ino: 2, position: 0, length: 3 });
+  assert.equal(String(bytes), 'new');
+  const before = await queue.answer({ kind: 'pages', token: 'c', numbers: [2] });
+  assert.deepEqual(before, ['a', 'folder+b+c']);
 });

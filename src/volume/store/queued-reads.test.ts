@@ -13,7 +13,7 @@ const READ = { kind: 'bytes', ino: 2, position: 0, length: 8 } as const;
 /** Returns a queue with two batches. The first one is on its way. */
 function queueOf(store: Pick<VolumeQueueOptions, 'send' | 'read'>): VolumeQueue {
   const scope = new Scope({ clock: new ManualClock(), logger: silentLogger });
-  const queue = new VolumeQueue({ scope, ...store });
+  const queue = new VolumeQueue({ scope, ...store, allowsJoint: () => false });
   queue.take({ kind: 'changes', changes: [write(1, 'ab'), write(0, 'other', 3), write(3, 'cd')] });
   void queue.durable();
   const cut = { kind: 'cut', ino: 2, size: 4, oldSize: 8 } as const;

@@ -19,7 +19,7 @@ function setUp(clock = new ManualClock()) {
     sending = Promise.withResolvers();
     return sending.promise;
   };
-  const shipper = new Shipper({ scope, send, mayOverlap: () => false, mayGrow: () => false });
+  const shipper = new Shipper({ scope, send, mayOverlap: () => false });
   const add = (name: string, bytes = 1): void => shipper.add({ name, bytes });
   const commit = (): Promise<void> => {
     sending.resolve();

@@ -5,17 +5,18 @@ import { silentLogger } from '../../base/pure/logger.ts';
 import { ManualClock } from '../../base/pure/manual-clock.ts';
 import { Scope } from '../../base/system/scope.ts';
 import { PAGE_BYTES, type UpdateKind } from '../core/protocol.ts';
-import { Waits } from '../core/waits.ts';
 import { VolumeQueue } from './queue.ts';
+import { nameOf } from './shipments.suite.ts';
 import { WaitControl } from './wait-control.ts';
 
 /** A volume with `fsync` whose messages are held for the update of another file. */
-function volumeDuring(update: UpdateKind) {
+function volumeDuring(update: UpdateKind, allowsJoint = true) {
   const scope = new Scope({ clock: new ManualClock(), logger: silentLogger });
   const stored: string[] = [];
   const queue = new VolumeQueue({
     scope,
-    send: async (one) => void stored.push('token' in one ? one.token : one.kind),
+    send: async (one) => void stored.push(nameOf(one)),
+    allowsJoint: () => allowsJoint,
     read: () => assert.fail('Nothing is read'),
   });
   const control = new WaitControl(queue, scope);
@@ -28,9 +29,9 @@ function volumeDuring(update: UpdateKind) {
     const data = new Uint8Array(PAGE_BYTES);
     take({ kind: 'commit', token, stamp, numbers: [2], data, isLast: true });
   };
-  const write = (position: number, manner: { mayOvertake?: true } = {}) => {
+  const write = (position: number) => {
     const changes = [{ kind: 'write', ino: 2, position, data: new Uint8Array(1) }] as const;
-    take({ kind: 'changes', changes, ...manner });
+    take({ kind: 'changes', changes });
   };
   const endUpdate = () => take({ kind: 'update', ino: 3, state: 'ended', token: null });
   control.start('fsync');
@@ -39,41 +40,33 @@ function volumeDuring(update: UpdateKind) {
 }
 
 test('commits wait before an update has held so many rounds that all calls would stop', () => {
-  for (const update of ['creation', 'rewrite', 'mappings'] as const) {
-    const { queue, control, commit, endUpdate } = volumeDuring(update);
-    for (let count = 0; count < 500 && control.mode === 'fsync'; count++) commit(`${count % 2}`);
-    endUpdate();
-    assert.ok(!queue.isFull, `${queue.backlog.transactions} rounds follow the ${update}`);
-  }
+  for (const update of ['creation', 'rewrite', 'mappings'] as const)
+    for (const allowsJoint of [false, true]) {
+      const { queue, control, commit, endUpdate } = volumeDuring(update, allowsJoint);
+      for (let count = 0; count < 500 && control.mode === 'fsync'; count++) commit(`${count % 2}`);
+      endUpdate();
+      assert.ok(!queue.isFull, `${queue.backlog.transactions} rounds follow the ${update}`);
+    }
 });
 
-test('lines of a log between commits take two rounds during an update too', async () => {
+test('lines of a log between commits share batches during an update too', async () => {
   const { queue, control, stored, commit, write, endUpdate } = volumeDuring('creation');
   for (let position = 0; position < 500; position++) {
     commit('a');
-    write(position, { mayOvertake: true });
+    write(position);
     assert.equal(control.mode, 'fsync');
   }
   endUpdate();
-  assert.equal(queue.backlog.transactions, 2);
   await queue.durable();
-  assert.deepEqual(stored, ['folder', 'a']);
+  assert.deepEqual(stored, ['a', 'folder+a', 'folder+a']);
 });
 
-test('a held append overtakes only the commits after the last other change', async () => {
-  const { queue, stored, commit, write } = volumeDuring('creation');
+test('a held append keeps its place among the commits', async () => {
+  const { queue, stored, commit, write } = volumeDuring('creation', false);
   commit('a');
   write(0);
   commit('b');
-  write(1, { mayOvertake: true });
+  write(1);
   await queue.durable();
-  assert.deepEqual(stored, ['a', 'folder', 'b']);
-});
-
-test('no append overtakes a commit once the volume has become strict', () => {
-  const { control } = volumeDuring('creation');
-  const waits = new Waits({ rule: 'fsync', mode: () => control.mode });
-  assert.equal(waits.mayOvertake({ kind: 'append' }), true);
-  control.becomeStrict();
-  assert.equal(waits.mayOvertake({ kind: 'append' }), false);
+  assert.deepEqual(stored, ['a', 'folder', 'b', 'folder']);
 });

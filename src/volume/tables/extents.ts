@@ -8,7 +8,7 @@ import type { Row } from '../../cluster/catalog/records.ts';
 import type { BlobId, BlobRef } from '../../database/blobs/format.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import type { Extent, InodeNumber } from '../core/protocol.ts';
-import { ADD_XATTRS, METADATA_FORMAT } from './metadata-schema.ts';
+import { ADD_XATTRS, BLOB_METADATA_FORMAT } from './metadata-schema.ts';
 
 /** Puts a range of a file into a blob. Without a blob, it only takes the range out of others. */
 export type ExtentChange = readonly [
@@ -70,8 +70,11 @@ END`,
 export const ADD_BLOBS: readonly Change[] = [
   ...ADD_XATTRS,
   ...DEFINITIONS.map((definition): Change => [`CREATE ${definition}`]),
-  [`UPDATE volume SET format = ${METADATA_FORMAT}`],
+  [`UPDATE volume SET format = max(format, ${BLOB_METADATA_FORMAT})`],
 ];
+
+/** Selects a row if the volume has those tables. */
+export const HAS_BLOBS = "SELECT name FROM sqlite_schema WHERE name = 'extent'";
 
 /** Removes the tables of that format. The caller lowers the format. */
 export const DROP_BLOBS: readonly Change[] = [

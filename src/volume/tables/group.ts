@@ -84,6 +84,13 @@ export class VolumeGroup {
     this.id = id;
   }
 
+  /** See `DatabaseRecord.begins`. @throws {DatabaseReplaced} */
+  get begins(): Index {
+    const record = this.#parts.agent.catalog.databases.get(this.id);
+    if (record === undefined) throw new DatabaseReplaced();
+    return record.begins;
+  }
+
   /** A log index that includes all writes so far, once the group has been used. */
   get writtenIndex(): Index {
     return this.#floor;

@@ -14,7 +14,7 @@
  * - `naming`: the database name of each path that has had one.
  * - `xattr`: all extended attributes of an inode. An ACL has the value that Linux gives it.
  *
- * `extents.ts`, `application-identity.ts` and `store/last-holder.ts` add further tables.
+ * `extents.ts`, `redo.ts`, `application-identity.ts` and `store/last-holder.ts` add further tables.
  */
 
 import { QuorliteError } from '../../base/pure/errors.ts';
@@ -24,14 +24,17 @@ import type { Row } from '../../cluster/catalog/records.ts';
 import { type InodeNumber, ROOT, type StoredInode } from '../core/protocol.ts';
 import { decodeXattrs, encodeXattrs, NO_XATTRS, type Xattrs } from '../core/xattrs.ts';
 
-/** The version of `METADATA_TABLES`. A volume has it until its first extended attribute or blob. */
+/** The version of `METADATA_TABLES`. A volume has it until it needs a further table. */
 export const PLAIN_METADATA_FORMAT = 1;
 
 /** Adds the table `xattr`. Release 0.5 would ignore the ACLs in that. */
 const XATTR_METADATA_FORMAT = 2;
 
-/** The newest version, which adds the tables of `blobs/extents.ts`. */
-export const METADATA_FORMAT = 3;
+/** Adds the tables of `extents.ts`. */
+export const BLOB_METADATA_FORMAT = 3;
+
+/** The newest version, which adds the table of `redo.ts`. It need not have the tables of blobs. */
+export const METADATA_FORMAT = 4;
 
 /** A block fills four pages, and is small enough for SQL on the main thread. */
 export const BLOCK_BYTES = 16_320;

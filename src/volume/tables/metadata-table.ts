@@ -17,6 +17,7 @@ import {
   ADD_BLOBS,
   changeExtents,
   extentOf,
+  HAS_BLOBS,
   EXTENTS,
   noteDeaths,
   storeBlobs,
@@ -30,7 +31,7 @@ import {
   blockAt,
   bytesOfName,
   inodeOf,
-  METADATA_FORMAT,
+  BLOB_METADATA_FORMAT,
   nameOfBytes,
   PLAIN_METADATA_FORMAT,
   xattrsColumn,
@@ -117,6 +118,7 @@ export class MetadataTable {
   #readBlob: MetadataBlobs['read'] | null;
   /** It need not follow the first extended attribute: the core has all new ones in memory. */
   #format = PLAIN_METADATA_FORMAT;
+  #hasBlobs = false;
 
   /** Without `blobs`, all bytes go to blocks. */
   constructor(group: MetadataGroup, blobs: MetadataBlobs | null) {
@@ -126,7 +128,7 @@ export class MetadataTable {
   }
 
   get hasBlobs(): boolean {
-    return this.#format === METADATA_FORMAT;
+    return this.#hasBlobs;
   }
 
   /** Reads what a volume holds, outside any tenure. */
@@ -288,8 +290,10 @@ export class MetadataTable {
   }
 
   async #readFormat(): Promise<void> {
-    const [volume] = await this.#group.select('SELECT format FROM volume');
-    this.#format = Number(must(volume, () => 'The volume has no format')['format']);
+    const sql = `SELECT format, EXISTS (${HAS_BLOBS}) AS hasBlobs FROM volume`;
+    const volume = must((await this.#group.select(sql))[0], () => 'The volume has no format');
+    this.#format = Number(volume['format']);
+    this.#hasBlobs = volume['hasBlobs'] === 1;
   }
 
   /** Returns null if the batch concerns no blob. */
@@ -311,7 +315,8 @@ export class MetadataTable {
     if (blobs.length > 0) changes.push(storeBlobs(blobs, writtenIndex));
     changes.push(...statements, changeExtents(extents), UNTIDY_BLOBS);
     this.untidy = untidyIn(await this.#group.change(changes, pieces));
-    this.#format = METADATA_FORMAT;
+    this.#format = Math.max(this.#format, BLOB_METADATA_FORMAT);
+    this.#hasBlobs = true;
   }
 
   async #deleteCut(): Promise<void> {

@@ -22,6 +22,13 @@ export function partOf(pages: readonly NumberedPage[]): Uint8Array {
   return part;
 }
 
+/** Reverses `partOf`. The contents are views of `part`. */
+export function* pagesOfPart(part: Uint8Array): Generator<NumberedPage> {
+  const view = new DataView(part.buffer, part.byteOffset, part.length);
+  for (let at = NUMBER_BYTES; at < part.length; at += NUMBER_BYTES + PAGE_BYTES)
+    yield [view.getUint32(at - NUMBER_BYTES, true), part.subarray(at, at + PAGE_BYTES)];
+}
+
 /** Fills a database in several commits. Its readers see no table before the last one. */
 export class Filling {
   #pageCount = 0;
