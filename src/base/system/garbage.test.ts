@@ -3,13 +3,13 @@ import { test } from 'node:test';
 import v8 from 'node:v8';
 
 import { collectBuffers, collectYoungBuffers } from './garbage.ts';
-import { SYSTEM_CLOCK } from './system.ts';
+import { SystemClock } from './system.ts';
 
 const MIB = 1_048_576;
 
 test('collectYoungBuffers() keeps the dead buffers of a transfer far below what V8 allows', (t) => {
   let now = 0;
-  t.mock.method(SYSTEM_CLOCK, 'now', () => now++);
+  t.mock.method(SystemClock.prototype, 'now', () => now++);
   collectBuffers();
   const before = v8.getHeapStatistics().external_memory;
   let peak = 0;
