@@ -13,7 +13,7 @@ import { type AttachScene, valueOf } from './scene.ts';
 /** A request to a dead leader may first time out. */
 const COMMIT_MS = 60_000;
 
-const LOAD_BYTES = 2_000_000;
+const FILL_BYTES = 2_000_000;
 
 /** The script, for two voters, a witness and a replica. */
 export async function stageWithoutVote(scene: AttachScene): Promise<void> {
@@ -44,7 +44,7 @@ export async function stageWithoutVote(scene: AttachScene): Promise<void> {
   for (const machine of [first, replica]) machine.start();
 }
 
-/** A load works with little room. A staged commit keeps its room from the volumes of all nodes. */
+/** A fill needs twice its size. A staged commit keeps its room from the volumes of all nodes. */
 export async function shareRoom(scene: AttachScene): Promise<void> {
   const { first, hosts, world } = scene;
   const holderOf = async (volume: string, machine: Machine): Promise<Holder> => {
@@ -55,9 +55,19 @@ export async function shareRoom(scene: AttachScene): Promise<void> {
   const others = [await holderOf('near', first), await holderOf('far', scene.otherThan(first))];
   holder.limits = LARGE_LIMITS;
   await scene.expectCommit(holder);
-  for (const { disk } of hosts)
-    disk.capacity = { bytes: FREE_BYTES.sqliteFiles + 4 * LOAD_BYTES, counts: () => false };
+  const leaveRoom = (copies: number): void => {
+    const bytes = FREE_BYTES.sqliteFiles + copies * FILL_BYTES;
+    for (const { disk } of hosts) disk.capacity = { bytes, counts: () => false };
+  };
+  world.space.wasShort = true;
+  leaveRoom(1.7);
   await world.sleep(5000);
+  const filling = holder.commit(FILL_BYTES);
+  await world.sleep(5000);
+  scene.expect(holder.refusals > 0, 'a commit was staged without the room for that');
+  leaveRoom(2.3);
+  const isFilled = await Promise.race([filling, world.sleep(COMMIT_MS)]);
+  scene.expect(isFilled === true, 'a commit was refused, although it had room');
   const sent = Promise.withResolvers<void>();
   using _slow = intercept(
     StagedCommit.prototype,
@@ -68,8 +78,6 @@ export async function shareRoom(scene: AttachScene): Promise<void> {
         await shorten.call(this, partsMax);
       },
   );
-  const isLoaded = await Promise.race([holder.commit(LOAD_BYTES), world.sleep(COMMIT_MS)]);
-  scene.expect(isLoaded === true, 'a load was refused, or staged without the room for that');
   for (const { disk } of hosts) disk.capacity = null;
   await world.sleep(5000);
   const before = holder.roomBytes;

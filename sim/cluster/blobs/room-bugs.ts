@@ -64,7 +64,7 @@ export const ROOM_BUGS: Readonly<Record<string, Bug>> = {
   },
   'room: a staged commit begins without it': {
     story: 'attach/large-room',
-    edits: [['volume/core/commit-finder.ts', 'rewritten < logged &&', 'false &&']],
+    edits: [['volume/core/commit-room.ts', '2 * size.bytes', 'size.bytes']],
   },
   'room: free pages are no room': {
     story: 'blobs/full-deletions',

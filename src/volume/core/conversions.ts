@@ -6,6 +6,7 @@
  */
 
 import { CommitFinder } from './commit-finder.ts';
+import { PAGE_COPIES } from './commit-room.ts';
 import { type Contents, hasBlocks } from './contents.ts';
 import type { VolumeContext } from './context.ts';
 import { FileError, type Inode, type Slot } from './inode.ts';
@@ -20,7 +21,6 @@ import {
   usablePageCount,
   WAL,
 } from './sqlite-format.ts';
-import { PAGE_COPIES } from './staged-pages.ts';
 import type { Tree } from './tree.ts';
 
 /** The database to which a journal or a WAL belongs. */

@@ -1,6 +1,6 @@
 /**
- * Sends a large commit ahead, and says how much disk a commit needs. The store gets only the places
- * of the pages, and reads the scratch files itself.
+ * Sends a large commit ahead. The store gets only the places of the pages, and reads the scratch
+ * files itself.
  */
 
 import type { VolumeContext } from './context.ts';
@@ -22,22 +22,9 @@ export interface LargeCommit {
   readonly changed: PageSet;
   /** The size of the database after the commit. Later pages are left out. */
   readonly pageCount: number;
+  /** The disk space that it needs. */
+  readonly roomBytes: number;
   readonly placeOf: (page: number) => PagePlace;
-}
-
-/** A page takes space in a scratch file or a copy, in the log, and in its database's file. */
-export const PAGE_COPIES = 3;
-
-/** Returns the disk space for a commit of `bytes` that goes through the log. */
-export function loggedRoomFor(bytes: number, { heldPages }: VolumeLimits): number {
-  // Entries and pages that do not fit in a node's memory each go to a temporary file.
-  const spilledBytes = Math.max(0, bytes - heldPages * PAGE_BYTES);
-  return PAGE_COPIES * bytes + 2 * spilledBytes;
-}
-
-/** Returns the same for a commit that writes its database anew, which bypasses the log. */
-export function rewrittenRoomFor(commit: Record<'bytes' | 'databaseBytes', number>): number {
-  return PAGE_COPIES * commit.bytes + (PAGE_COPIES - 1) * commit.databaseBytes;
 }
 
 /** Returns how many pages a call handles between two pauses. */
@@ -48,17 +35,16 @@ export function piecePagesOf({ queuedPages }: VolumeLimits): number {
 /** Stages the pages, and ends when a majority has all. Returns false if there are none. */
 export function* stagePages(
   { scratch, pauses, limits }: VolumeContext,
-  { database, token, changed, pageCount, placeOf }: LargeCommit,
+  { database, token, changed, pageCount, roomBytes, placeOf }: LargeCommit,
 ): Steps<boolean> {
   const bytes = changed.size * PAGE_BYTES;
-  const logBytes = loggedRoomFor(bytes, limits) - bytes;
   const isKept = (page: number): boolean => page <= pageCount;
   let unsent = changed.size;
   let isFirst = true;
   for (const { numbers, isLast } of piecesOf(changed, isKept, piecePagesOf(limits))) {
     unsent -= numbers.length;
-    // The database's file takes its copy of all pages only after the last one.
-    const bookedBytes = isLast ? 0 : bytes + (logBytes * unsent) / changed.size;
+    // A checkpoint may take its copy of all pages only after the last one.
+    const bookedBytes = isLast ? 0 : bytes + ((roomBytes - bytes) * unsent) / changed.size;
     const places = numbers.map(placeOf);
     const inos = places.map(({ ino }) => ino);
     const positions = places.map(({ position }) => position);
