@@ -184,7 +184,7 @@ export class SimulatedKernel {
       case 'sync':
         return yield* volume.sync(this.#fileOf(call).handle);
       case 'read':
-        return yield* volume.read(this.#fileOf(call).ino, call);
+        return new Uint8Array(yield* volume.read(this.#fileOf(call).ino, call));
       case 'write':
         return yield* volume.write(this.#fileOf(call).handle, { ...call, isMapped: false });
       case 'resize':

@@ -42,13 +42,16 @@ export class Contents {
     return finder;
   }
 
-  /** Returns fewer bytes at the end of the file. Changes in the outbox must be sent first. */
+  /**
+   * Returns fewer bytes at the end of the file. They last until the next use of a scratch file.
+   * Changes in the outbox must be sent first.
+   */
   *read(inode: Inode, { position, length }: ByteRange): Steps<Uint8Array> {
     const finder = this.finderOf(inode);
     const range = { position, length: Math.min(length, inode.size - position) };
     if (range.length <= 0) return NO_BYTES;
     if (finder !== null) return yield* finder.main.read(range);
-    if (inode.home !== 'store') return this.#context.scratch.read(inode.ino, range);
+    if (inode.home !== 'store') return this.#context.scratch.view(inode.ino, range);
     const bytes = yield* ask({ kind: 'bytes', ino: inode.ino, ...range });
     if (bytes !== null) return bytes;
     this.damaged.add(inode);

@@ -16,8 +16,8 @@ interface Fetched {
 }
 
 /**
- * Asks the store for twice as much each time while a file is read in order. The kernel reads only
- * 128 KiB ahead, and each question wakes the node.
+ * Asks the store for twice as much each time while a stored file is read in order. The kernel
+ * reads only 128 KiB ahead, and each question wakes the node.
  */
 export class FileReadAhead {
   readonly #contents: Pick<Contents, 'read'>;
@@ -41,7 +41,7 @@ export class FileReadAhead {
     if (wanted > length) this.#scans.delete(inode);
     const data = yield* this.#contents.read(inode, { position, length: wanted });
     const mayGoOn = data.length >= SCAN_BYTES_LEAST && position + length < inode.size;
-    if (inode.home === 'store' && mayGoOn) this.#keep(inode, { position, data });
+    if (mayGoOn) this.#keep(inode, { position, data });
     return data.subarray(0, length);
   }
 
