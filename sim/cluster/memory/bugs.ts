@@ -10,9 +10,25 @@ export const MEMORY_BUGS: Readonly<Record<string, Bug>> = {
     story,
     edits: [['replication/raft/entry-data.ts', 'this.#memory.makeRoom(byteLength);', '']],
   },
-  'memory: an entry is added to a buffer that is spooled': {
+  'memory: an entry is added to a buffer that has left the memory': {
     story,
-    edits: [['replication/raft/entry-data.ts', 'part === this.#parts.at(-1)', 'false']],
+    edits: [
+      [
+        'replication/raft/entry-data.ts',
+        'this.#parts.shift();\n    if (this.#parts.length === 0) this.#limit = this.#end;',
+        'this.#parts.shift();',
+      ],
+    ],
+  },
+  'memory: an entry leaves the memory before the journal has it': {
+    story: 'memory/mixed',
+    edits: [
+      ['replication/raft/entry-data.ts', 'part.start + part.length > this.#durableEnd', 'false'],
+    ],
+  },
+  'memory: the entries that a start has moved are read at their old offsets': {
+    story: 'memory/mixed',
+    edits: [['replication/journal/open-journal.ts', 'start + movedOffsetOf(old)', 'old.offset']],
   },
   'memory: no database gives up pages for another': {
     story,

@@ -1,4 +1,4 @@
-/** Other stories on nodes with so little memory that most entries and pages are in files. */
+/** Other stories on nodes with so little memory that most entries and pages are only in files. */
 
 import { must } from '../../../src/base/pure/assert.ts';
 import { ABSENCE_STORIES } from '../absence/stories.ts';

@@ -61,7 +61,7 @@ export const SCRUB_BUGS: Readonly<Record<string, Bug>> = {
     edits: [
       [
         'replication/journal/renewal.ts',
-        'copyLive({ segment, entriesOf }, ledger, { out, changes })',
+        'copyLive({ segment, entriesOf: loaded }, ledger, { out, changes })',
         "changes.push({ kind: 'emptied', segment })",
       ],
     ],

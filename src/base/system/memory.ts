@@ -82,7 +82,7 @@ const SHARES: Readonly<Record<Share, readonly [divisor: number, max: number]>> =
   /** The log of one database between checkpoints, and what one request may add to it. */
   log: [32, 16 * MIB],
   logOfRequest: [8, 256 * MIB],
-  /** What stays in memory of a log that no checkpoint can shorten. More goes to disk. */
+  /** What stays in memory of a log that no checkpoint can shorten. The journal has the rest. */
   logInMemory: [12, 48 * MIB],
   /** The logs and the recent pages of all databases. More go to disk. */
   logsAndPages: [8, 2048 * MIB],

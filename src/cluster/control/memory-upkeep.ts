@@ -1,6 +1,6 @@
 /**
- * Logs and recent pages keep their limits by moving to temporary files (`LogMemory`, `PageFrames`).
- * Before a log has to move, it is cut here if its checkpoint writes less than the move would.
+ * Logs and recent pages keep their limits by leaving the memory (`LogMemory`, `PageFrames`). Before
+ * a log has to, it is cut here if its checkpoint writes less than the log has.
  * As in any compaction, the entries that a member lacks go to `host/missed`.
  */
 
@@ -44,7 +44,7 @@ interface Shortage {
   readonly bytesOf: (replica: Replica) => number;
   /** A database with less is left alone. */
   readonly bytesMin: number;
-  /** Whether temporary files take the excess. If not, it is worth any checkpoint. */
+  /** Whether the disk takes the excess. If not, it is worth any checkpoint. */
   readonly isSpooled: boolean;
 }
 
@@ -82,7 +82,7 @@ class LogCuts {
       yield { bytesOf: ({ logBytes }) => logBytes, bytesMin: CUT_BYTES_MIN, isSpooled: true };
   }
 
-  /** Other logs move to their files once, which is no reason to cut a busy one again and again. */
+  /** Other logs leave the memory once, which is no reason to cut a busy one again and again. */
   get #cuttableBytes(): number {
     const sizes = this.#replicas.map(({ logBytes }) => (logBytes < CUT_BYTES_MIN ? 0 : logBytes));
     return sizes.reduce((sum, bytes) => sum + bytes, 0);

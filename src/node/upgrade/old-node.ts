@@ -2,6 +2,7 @@ import type { Disk } from '../../base/disk/disk.ts';
 import { ByteReader, decodeText } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { conclude, type RecoveredGroup } from '../../replication/journal/conclude.ts';
+import { Ledger } from '../../replication/journal/ledger.ts';
 import { MetaFile } from '../../replication/journal/meta.ts';
 import { recover } from '../../replication/journal/recover.ts';
 import { RESTORE_OR_REJOIN } from '../../replication/journal/report.ts';
@@ -9,6 +10,7 @@ import { findSegments, hasSegments } from '../../replication/journal/segment-fil
 import type { Identity } from '../../replication/journal/segment.ts';
 import { EMPTY_CONFIG } from '../../replication/raft/config-codec.ts';
 import { type Config, PLAIN_ROLE } from '../../replication/raft/config.ts';
+import { unlimitedMemory } from '../../replication/raft/log-memory.ts';
 import { readMany } from './replay/command.ts';
 
 /** Release 0.1 had one Raft group, for the members and the database. */
@@ -42,6 +44,8 @@ export function readLog(disk: Disk, path: string, identity: Identity): Recovered
     newSegment: newest + 1,
     durableHint: meta.durableSeq,
     decodeConfig: (bytes) => withRoles(JSON.parse(decodeText(bytes)) as Config),
+    ledger: new Ledger(),
+    logMemory: unlimitedMemory(),
   });
   const log = conclude(recovered, meta).groups.get(GROUP) ?? null;
   if (log !== null || recovered.lossy === null) return log;

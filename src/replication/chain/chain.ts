@@ -129,7 +129,9 @@ export class Chain {
   }
 
   ioDone(ticket: number): void {
-    this.#state.writes.ioDone(ticket);
+    const { writes, log } = this.#state;
+    writes.ioDone(ticket);
+    log.setDurable(writes.durable);
   }
 
   applied(index: Index): void {

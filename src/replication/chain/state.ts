@@ -118,7 +118,7 @@ export class ChainState {
     const { mark, entries, hardState, recovering } = restored;
     this.settings = settings;
     this.commit = Math.max(restored.commit, mark.index, recovering ? 0 : restored.applied);
-    this.log = openLog(mark, entries, restored.memory);
+    this.log = openLog(mark, entries, restored.place);
     // If part of the log was lost (`recovering`), keep only the entries known to be committed. An
     // uncommitted entry may be obsolete, because the lost part may have contained its replacement.
     if (recovering && this.log.last > this.commit) this.log.truncate(this.commit + 1);

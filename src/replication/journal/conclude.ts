@@ -78,7 +78,7 @@ function concludeGroup(
     // too. Otherwise, once the gap has been filled, a restart would bring the discarded entries
     // back.
     const last = missing - 1;
-    repairs.push({ kind: 'entries', group, first: missing, last, bytes: 0, commit: 0 });
+    repairs.push({ kind: 'entries', group, first: missing, last, bytes: 0, offset: 0, commit: 0 });
   }
   const vote = concludeVote(recovered, input, entries);
   const last = start + entries.length;

@@ -113,6 +113,7 @@ export function writeEntries(out: FrameWriter, write: EntriesToWrite, changes: C
     if (head === undefined) break;
     assertTerm(head.term);
     const { index: first, term } = head;
+    const offset = out.length;
     const payload = out.begin({ kind: 'entries', flags, group, first, term, count: 0 });
     payload.varint(Math.min(commit, first - 1));
     const start = at;
@@ -126,8 +127,9 @@ export function writeEntries(out: FrameWriter, write: EntriesToWrite, changes: C
     const bytes = out.payloadBytes + FRAME_HEADER_BYTES;
     out.end(at - start);
     const last = first + at - start - 1;
-    if ((flags & FRAME_COPIED) !== 0) changes.push({ kind: 'copied', group, first, last, bytes });
-    else changes.push({ kind: 'entries', group, first, last, bytes, commit });
+    if ((flags & FRAME_COPIED) !== 0)
+      changes.push({ kind: 'copied', group, first, last, bytes, offset });
+    else changes.push({ kind: 'entries', group, first, last, bytes, offset, commit });
   }
 }
 

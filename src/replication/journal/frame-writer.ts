@@ -79,6 +79,11 @@ export class FrameWriter {
     return this.#starts.length;
   }
 
+  /** The size of those frames, and so the offset of the next one. */
+  get length(): number {
+    return this.#bytes.length;
+  }
+
   /** The number of bytes that `finish` will return, including padding up to a whole disk sector. */
   get finishedBytes(): number {
     return roundUp(this.#bytes.length + FRAME_HEADER_BYTES + PAD_BYTES_MIN, SECTOR_BYTES);

@@ -1,5 +1,5 @@
 import type { Entry, Index, Position } from '../raft/entry.ts';
-import type { LogMemory } from '../raft/log-memory.ts';
+import type { LogPlace } from '../raft/log-memory.ts';
 import { Log } from '../raft/log.ts';
 import { PackedEntries, type StoredEntries } from '../raft/stored-entries.ts';
 
@@ -14,11 +14,11 @@ export class GroupLog {
    */
   readonly #ranges: Log[] = [];
   #last: Index;
-  readonly #memory: LogMemory;
+  readonly #place: LogPlace;
 
   /** `last` is the log's last index at the point in the journal where replay begins. */
-  constructor(last: Index, memory: LogMemory) {
-    this.#memory = memory;
+  constructor(last: Index, place: LogPlace) {
+    this.#place = place;
     this.#last = last;
   }
 
@@ -79,7 +79,7 @@ export class GroupLog {
   /** Gives up all entries. Returns those that follow `start`, and the first missing index. */
   takeAfter(start: Position): { readonly entries: StoredEntries; readonly missing: Index | null } {
     this.forget(start.index);
-    let log = new Log(start, [], this.#memory);
+    let log = new Log(start, [], this.#place);
     for (const range of this.#ranges.splice(0)) {
       if (!follows(range.lazyEntry(range.first), log)) range.close();
       else if (log.last === start.index) {
@@ -94,16 +94,17 @@ export class GroupLog {
     const at = this.#ranges.findLastIndex((range) => range.first <= entry.index);
     const range = this.#ranges[at];
     if (range !== undefined && entry.index <= range.last) return;
-    if (range !== undefined && follows(entry, range)) return range.append([entry], 0);
-    const start = { index: entry.index - 1, term: 0 };
-    this.#ranges.splice(at + 1, 0, new Log(start, [entry], this.#memory));
+    if (range !== undefined && follows(entry, range)) return appendDurable(range, entry);
+    const log = new Log({ index: entry.index - 1, term: 0 }, [], this.#place);
+    appendDurable(log, entry);
+    this.#ranges.splice(at + 1, 0, log);
   }
 
   #store(log: Log): StoredEntries {
     const after = log.start.index;
     const isLong =
       log.last - after > UNPACKED.entriesMax || log.bytes(after, log.last) > UNPACKED.bytesMax;
-    if (isLong && this.#memory.limits.allBytes < Infinity) return new PackedEntries(log);
+    if (isLong && this.#place.memory.limits.allBytes < Infinity) return new PackedEntries(log);
     // A view would keep its whole buffer in memory, for as long as the group sleeps.
     const entries = log.entries(after, log.last).map((one) => ({ ...one, data: one.data.slice() }));
     log.close();
@@ -118,6 +119,12 @@ function follows(entry: Position, log: Log): boolean {
 
 function moveEntries(from: Log, to: Log): void {
   for (let index = from.first; index <= from.last; index++)
-    to.append(from.entries(index - 1, index), 0);
+    appendDurable(to, from.lazyEntry(index));
   from.close();
+}
+
+/** A replayed entry comes from the journal, so it may leave the memory at once. */
+function appendDurable(log: Log, entry: Entry): void {
+  log.append([entry], 0);
+  log.setDurable(entry.index);
 }

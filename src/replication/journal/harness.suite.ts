@@ -180,10 +180,10 @@ export class ModelGroup {
 export function describeGroup(group: {
   readonly hardState: HardState;
   readonly mark: SnapshotMark | null;
-  readonly entries: readonly Entry[];
+  readonly entries: Iterable<Entry>;
 }): string {
   const { hardState, mark, entries } = group;
-  const list = entries.map(
+  const list = [...entries].map(
     ({ index, term, kind, data }) =>
       `${index}/${term}/${kind}/${Buffer.from(data).toString('hex')}`,
   );

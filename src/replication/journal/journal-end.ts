@@ -1,7 +1,7 @@
 import type { GroupId } from '../../base/pure/ids.ts';
 import { writeCheckpoint, writeDurableMark } from './encode.ts';
 import { FrameWriter } from './frame-writer.ts';
-import type { Ledger } from './ledger.ts';
+import type { FrameSource, Ledger } from './ledger.ts';
 import type { CommitHint } from './record.ts';
 import { type OpenSegment, SEGMENT_HEADER_BYTES } from './segment.ts';
 import type { Spares } from './spares.ts';
@@ -23,6 +23,7 @@ export class JournalEnd {
   #durableSeq: number;
   #chain: number;
   #markedSeq: number;
+  #written: FrameSource;
 
   constructor(opened: {
     readonly ledger: Ledger;
@@ -41,6 +42,7 @@ export class JournalEnd {
     this.#durableSeq = opened.durableSeq;
     this.#markedSeq = opened.durableSeq;
     this.#chain = opened.chain;
+    this.#written = { segment: opened.active.seq, start: opened.tail };
   }
 
   /** The segment that receives frames. After syncing its file, call `synced`. */
@@ -62,6 +64,11 @@ export class JournalEnd {
     return this.#tail;
   }
 
+  /** Where the frames of the last `write` are. */
+  get written(): FrameSource {
+    return this.#written;
+  }
+
   /** Makes the next write begin a new segment. */
   abandonSegment(): void {
     this.#tail = this.#active.bytes;
@@ -77,6 +84,7 @@ export class JournalEnd {
   write(writer: FrameWriter): boolean {
     const rolls = this.#tail + writer.finishedBytes > this.#active.bytes;
     if (rolls) this.#roll(writer.finishedBytes);
+    this.#written = { segment: this.#active.seq, start: this.#tail };
     this.#place(writer, true);
     return rolls;
   }

@@ -22,9 +22,12 @@ import {
 
 type States = Map<GroupId, { model: ModelGroup; acknowledged: boolean }[]>;
 
+/** Most entries leave the memory during a start. */
+const LOG_MEMORY = { allBytes: 16_384, eachBytes: 4096 };
+
 /**
  * Applies random writes and restarts to a journal that several Raft groups share. After each
- * restart, checks the recovered state of every group.
+ * restart, checks the recovered state of every group. After each step, reads the durable entries.
  */
 class Run {
   readonly #random: Sfc32;
@@ -55,12 +58,23 @@ class Run {
       else if (dice < 15) this.#opened.journal.flush();
       else if (dice < 17) this.#clock.advance(below(this.#random, 40));
       else this.#restart(dice);
+      this.#readDurableEntries();
+    }
+  }
+
+  #readDurableEntries(): void {
+    const { journal } = this.#opened.journal.logMemory;
+    for (const [group, states] of this.#states) {
+      const newest = states.at(-1);
+      if (newest?.acknowledged !== true) continue;
+      for (const entry of newest.model.entries)
+        assert.deepEqual(journal.read(group, entry), entry.data);
     }
   }
 
   #open(): Opened {
     this.#clock = new TestClock();
-    return openTestJournal(this.#disk, this.#clock, { sync: this.#sync });
+    return openTestJournal(this.#disk, this.#clock, { sync: this.#sync, logMemory: LOG_MEMORY });
   }
 
   #write(group: GroupId): void {
@@ -137,7 +151,12 @@ class Run {
       const model = new ModelGroup();
       model.hardState = found?.hardState ?? model.hardState;
       model.mark = found?.mark ?? null;
-      model.entries = [...(found?.entries ?? [])];
+      model.entries = [...(found?.entries ?? [])].map(({ index, term, kind, data }) => ({
+        index,
+        term,
+        kind,
+        data,
+      }));
       next.set(group, [{ model, acknowledged: true }]);
     }
     this.#states = next;

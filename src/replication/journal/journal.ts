@@ -61,7 +61,7 @@ export class Journal {
   readonly #options: JournalOptions;
   readonly #ledger: Ledger;
   readonly #meta: MetaFile;
-  readonly #reserve: OpenedJournal['reserve'];
+  readonly #reader: OpenedJournal['reader'];
   readonly #spares: Spares;
   readonly #retirement: Retirement;
   readonly #policy: SyncPolicy;
@@ -92,15 +92,15 @@ export class Journal {
     this.#ledger = opened.ledger;
     this.logMemory = opened.logMemory;
     this.#meta = opened.meta;
-    this.#reserve = opened.reserve;
+    this.#reader = opened.reader;
     this.#spares = opened.spares;
     this.#end = opened.end;
     this.#policy = new SyncPolicy(options.sync, options);
     const { disk, clock, directory } = options;
     const onFatal = (error: QuorliteError): void => this.#fail(error);
     this.#retirement = new Retirement({ disk, clock, directory, onFatal });
-    const { ledger, meta, spares, end } = opened;
-    const parts = { ledger, meta, spares, end, options, writer: this.#writer };
+    const { ledger, meta, spares, end, reader } = opened;
+    const parts = { ledger, meta, spares, end, reader, options, writer: this.#writer };
     this.renewal = new JournalRenewal({ ...parts, betweenSyncs: this.#betweenSyncs.bind(this) });
   }
 
@@ -225,7 +225,7 @@ export class Journal {
     this.#spares.stop();
     this.#retirement.stop();
     this.#end.active.file.close();
-    this.#reserve.close();
+    this.#reader.close();
     this.#meta.close();
   }
 
@@ -363,9 +363,9 @@ export class Journal {
   }
 
   #applyChanges(flush: Flush): void {
-    const { seq } = this.#end.active;
+    const { active, written } = this.#end;
     for (const change of flush.changes) {
-      this.#ledger.apply(change, seq);
+      this.#ledger.apply(change, active.seq, written);
       switch (change.kind) {
         case 'entries':
         case 'commit':
@@ -422,6 +422,7 @@ export class Journal {
     for (const seq of ledger.segments) {
       if (seq === this.#end.active.seq || !ledger.isFree(seq)) break;
       ledger.removeSegment(seq);
+      this.#reader.holdLiveSegment();
       this.#retirement.add(seq);
     }
     if (!mayCopy) return;

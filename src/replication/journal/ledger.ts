@@ -6,6 +6,7 @@
  */
 import { must } from '../../base/pure/assert.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
+import { lastWhere } from '../../base/pure/search.ts';
 import type { SnapshotMark } from '../raft/effects.ts';
 import type { HardState, Index } from '../raft/entry.ts';
 import type { GroupSummary } from './record.ts';
@@ -21,6 +22,8 @@ export type Change =
       readonly first: Index;
       readonly last: Index;
       readonly bytes: number;
+      /** Where the frame begins, after the start of its `FrameSource`. */
+      readonly offset: number;
       readonly commit: Index;
     }
   | {
@@ -30,6 +33,7 @@ export type Change =
       readonly first: Index;
       readonly last: Index;
       readonly bytes: number;
+      readonly offset: number;
     }
   | { readonly kind: 'hard-state'; readonly group: GroupId; readonly hardState: HardState }
   | { readonly kind: 'installed'; readonly group: GroupId; readonly mark: SnapshotMark }
@@ -40,11 +44,28 @@ export type Change =
   /** All entries still needed from this segment were copied, so it can be deleted. */
   | { readonly kind: 'emptied'; readonly segment: number };
 
+/** Where a batch of frames begins. */
+export interface FrameSource {
+  readonly segment: number;
+  readonly start: number;
+}
+
+/** Where a frame begins. */
+export interface FramePlace {
+  readonly segment: number;
+  readonly offset: number;
+}
+
 /** Consecutive entries of a group in one segment. */
 interface Range {
   first: Index;
   last: Index;
   bytes: number;
+  /** The segment that has the frames. It is an older one until recovery has moved them. */
+  source: number;
+  /** The first index of each frame, ascending, and its offset. */
+  readonly firsts: number[];
+  offsets: number[];
 }
 
 interface SegmentLedger {
@@ -148,14 +169,14 @@ export class Ledger {
     this.#keep(group, (range) => range.last >= this.#start(group));
   }
 
-  /** Applies a change whose frames are stored in `segment`. */
-  apply(change: Change, segment: number): void {
+  /** Applies a change whose frames belong to `segment`, and can be read at `source`. */
+  apply(change: Change, segment: number, source: FrameSource = { segment, start: 0 }): void {
     switch (change.kind) {
       case 'entries':
-        this.#entries(change, segment);
+        this.#entries(change, segment, source);
         break;
       case 'copied':
-        this.#addRange(change, segment);
+        this.#addRange(change, segment, source);
         break;
       case 'hard-state':
         this.#group(change.group).hardState = change.hardState;
@@ -197,38 +218,67 @@ export class Ledger {
     return live;
   }
 
+  /** Returns the frames that have an entry, newest first. */
+  framesWith(group: GroupId, index: Index): FramePlace[] {
+    const places: FramePlace[] = [];
+    for (const { ranges } of this.#segments.values())
+      for (const range of ranges.get(group) ?? [])
+        if (range.first <= index && index <= range.last) places.unshift(frameIn(range, index));
+    return places;
+  }
+
+  /** Records where recovery has written the frames that it moves into `segment`. */
+  relocate(segment: number, offsetOf: (old: FramePlace) => number): void {
+    const ranges = [...this.#segment(segment).ranges.values()].flat();
+    for (const range of ranges.filter(({ source }) => source !== segment)) {
+      range.offsets = range.offsets.map((offset) => offsetOf({ segment: range.source, offset }));
+      range.source = segment;
+    }
+  }
+
   /** Whether a segment has no live entries and can be deleted. */
   isFree(segment: number): boolean {
     return this.#segment(segment).ranges.size === 0;
   }
 
-  #entries(change: Extract<Change, { kind: 'entries' }>, segment: number): void {
+  #entries(
+    change: Extract<Change, { kind: 'entries' }>,
+    segment: number,
+    source: FrameSource,
+  ): void {
     const { group, first, last } = change;
     const state = this.#group(group);
     if (first <= state.last) this.#cut(group, first);
     state.last = last;
     this.#commit(group, change.commit);
-    this.#addRange(change, segment);
+    this.#addRange(change, segment, source);
   }
 
-  #addRange(change: Extract<Change, { first: Index }>, segment: number): void {
+  #addRange(change: Extract<Change, { first: Index }>, segment: number, source: FrameSource): void {
     const { group, first, last, bytes } = change;
     if (last < first || last <= (this.#groups.get(group)?.mark?.index ?? 0)) return;
     this.#liveBytes += bytes;
     const { ranges } = this.#segment(segment);
     const list = ranges.get(group);
     const newest = list?.at(-1);
-    if (list === undefined) ranges.set(group, [{ first, last, bytes }]);
-    else if (newest !== undefined && newest.last + 1 === first) {
+    const offset = source.start + change.offset;
+    if (newest?.last === first - 1 && newest.source === source.segment) {
       newest.last = last;
       newest.bytes += bytes;
-    } else list.push({ first, last, bytes });
+      newest.firsts.push(first);
+      newest.offsets.push(offset);
+      return;
+    }
+    const frames = { source: source.segment, firsts: [first], offsets: [offset] };
+    const range = { first, last, bytes, ...frames };
+    if (list === undefined) ranges.set(group, [range]);
+    else list.push(range);
   }
 
   /** Trims the group's entry ranges in every segment, so that only indexes below `first` remain. */
   #cut(group: GroupId, first: Index): void {
     for (const { ranges } of this.#segments.values())
-      for (const range of ranges.get(group) ?? []) range.last = Math.min(range.last, first - 1);
+      for (const range of ranges.get(group) ?? []) cutRange(range, first);
     const start = this.#start(group);
     this.#keep(group, (range) => range.last >= Math.max(range.first, start));
   }
@@ -288,4 +338,17 @@ export class Ledger {
     this.#groups.set(group, state);
     return state;
   }
+}
+
+/** Removes the entries from `first` on, and the frames that have no others. */
+function cutRange(range: Range, first: Index): void {
+  range.last = Math.min(range.last, first - 1);
+  const kept = range.firsts.findLastIndex((index) => index < first) + 1;
+  range.firsts.length = kept;
+  range.offsets.length = kept;
+}
+
+function frameIn({ source, firsts, offsets }: Range, index: Index): FramePlace {
+  const at = lastWhere(0, firsts.length - 1, (frame) => Number(firsts[frame]) <= index);
+  return { segment: source, offset: must(offsets[at], () => `No frame has entry ${index}`) };
 }

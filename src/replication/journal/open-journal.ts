@@ -1,18 +1,17 @@
-import { ReserveDescriptor } from '../../base/disk/reserve-descriptor.ts';
-import { assert } from '../../base/pure/assert.ts';
+import { assert, must } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { decodeConfig } from '../raft/config-codec.ts';
-import type { LogMemory } from '../raft/log-memory.ts';
+import { LogMemory, unlimitedMemory } from '../raft/log-memory.ts';
 import { conclude, type Conclusion, type RecoveredGroup } from './conclude.ts';
 import { writeChange, writeCheckpoint, writeMoved } from './encode.ts';
+import { EntryReader } from './entry-reader.ts';
 import { FrameWriter } from './frame-writer.ts';
 import { JournalEnd } from './journal-end.ts';
 import type { JournalOptions } from './journal-options.ts';
-import type { Change, Ledger } from './ledger.ts';
-import { makeLogMemory } from './log-spool.ts';
+import { type Change, type FramePlace, Ledger } from './ledger.ts';
 import { MetaFile } from './meta.ts';
-import { type Recovered, recover } from './recover.ts';
+import { type MovedFrame, type Recovered, recover } from './recover.ts';
 import { type Finding, type RecoveryReport, RESTORE_OR_REJOIN } from './report.ts';
 import { resume, type Resumed } from './resume.ts';
 import { findSegments, hasSegments, openSegment, type SegmentFiles } from './segment-files.ts';
@@ -33,8 +32,7 @@ export interface OpenedJournal {
   readonly groups: Map<GroupId, RecoveredGroup>;
   readonly report: RecoveryReport;
   readonly logMemory: LogMemory;
-  /** Lets `logMemory` read its files while connections have all other descriptors. */
-  readonly reserve: ReserveDescriptor;
+  readonly reader: EntryReader;
 }
 
 /**
@@ -50,7 +48,8 @@ export function openJournal(options: JournalOptions): OpenedJournal {
   );
   disk.makeDirectory(directory);
   const meta = openMeta(options);
-  const reserve = new ReserveDescriptor(disk, options.metaPath);
+  const ledger = new Ledger();
+  const reader = new EntryReader(options, ledger);
   try {
     // A killed process may have left directory entries that are not durable yet.
     disk.syncDirectory(directory);
@@ -60,7 +59,8 @@ export function openJournal(options: JournalOptions): OpenedJournal {
     const newSegment = resumed?.segment.header.seq ?? nextSegment(files);
     const durableHint = resumed?.lastSeq ?? meta.meta.durableSeq;
     const { used } = files;
-    const logMemory = makeLogMemory(options, reserve);
+    const limits = options.logMemory;
+    const logMemory = limits === undefined ? unlimitedMemory() : new LogMemory(limits, reader);
     const recovered = recover({
       disk,
       directory,
@@ -68,16 +68,17 @@ export function openJournal(options: JournalOptions): OpenedJournal {
       newSegment,
       durableHint,
       decodeConfig,
+      ledger,
       logMemory,
     });
     const conclusion = conclude(recovered, meta.meta);
     const parts = { files, resumed, recovered, conclusion, meta };
     const started = startWriting(options, parts);
     const report = reportOf(options, parts);
-    const { ledger } = recovered.replay;
-    return { ...started, ledger, meta, groups: conclusion.groups, report, logMemory, reserve };
+    reader.holdLiveSegment();
+    return { ...started, ledger, meta, groups: conclusion.groups, report, logMemory, reader };
   } catch (error) {
-    reserve.close();
+    reader.close();
     meta.close();
     throw error;
   }
@@ -130,7 +131,7 @@ function startWriting(
   const { ledger } = recovered.replay;
   const writer = new FrameWriter();
   if (resumed === null) writeCheckpoint(writer, recovered.checkpoint);
-  for (const moved of recovered.moved) writeMoved(writer, moved);
+  const movedOffsetOf = writeAllMoved(writer, recovered.moved);
   const changes: Change[] = [];
   for (const repair of conclusion.repairs) writeChange(writer, repair, changes);
 
@@ -158,7 +159,8 @@ function startWriting(
       chain: recovered.chain,
     });
     if (writer.frames > 0) end.writeAtStart(writer);
-    const segment = end.active.seq;
+    const { segment, start } = end.written;
+    ledger.relocate(segment, (old) => start + movedOffsetOf(old));
     for (const change of changes) ledger.apply(change, segment);
     for (const { group, hardState } of ledger.summaries()) meta.set(group, hardState);
     meta.save({ identity, segment, durableSeq: end.durableSeq });
@@ -168,6 +170,20 @@ function startWriting(
     spares.stop();
     throw error;
   }
+}
+
+/** Encodes the frames. The result maps the old place of each to its offset in `writer`. */
+function writeAllMoved(
+  writer: FrameWriter,
+  frames: readonly MovedFrame[],
+): (old: FramePlace) => number {
+  const keyOf = ({ segment, offset }: FramePlace): string => `${segment}:${offset}`;
+  const offsets = new Map<string, number>();
+  for (const moved of frames) {
+    offsets.set(keyOf({ segment: moved.segment, offset: moved.frame.offset }), writer.length);
+    writeMoved(writer, moved);
+  }
+  return (old) => must(offsets.get(keyOf(old)), () => `Frame ${keyOf(old)} was not moved`);
 }
 
 function reportOf({ metaPath }: JournalOptions, { files, recovered, meta }: Parts): RecoveryReport {

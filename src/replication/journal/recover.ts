@@ -17,7 +17,7 @@
 import type { Disk } from '../../base/disk/disk.ts';
 import type { LogMemory } from '../raft/log-memory.ts';
 import { type Frame, FRAME_HEADER_BYTES, readPayload } from './frame.ts';
-import { Ledger } from './ledger.ts';
+import type { Ledger } from './ledger.ts';
 import { type Checkpoint, decodeCheckpoint, type DecodeConfig } from './record.ts';
 import { Replay } from './replay.ts';
 import { ADVICE_REPAIR, type Finding, type Verdict } from './report.ts';
@@ -33,6 +33,8 @@ import type { SegmentFile } from './segment-files.ts';
 
 /** An intact frame that may not have been synced, so recovery copies it to a new segment. */
 export interface MovedFrame {
+  /** The segment in which it was found. */
+  readonly segment: number;
   readonly frame: Frame;
   readonly payload: Uint8Array;
 }
@@ -74,8 +76,9 @@ export interface RecoverOptions {
   /** Sequence number of the last durable frame, according to the meta file. */
   readonly durableHint: number;
   readonly decodeConfig: DecodeConfig;
-  /** Default: all entries stay in memory. */
-  readonly logMemory?: LogMemory;
+  /** An empty ledger, which the replay fills. `logMemory` reads through it. */
+  readonly ledger: Ledger;
+  readonly logMemory: LogMemory;
 }
 
 /** Replays the segments, oldest first. Damaged frames are reported as findings, not thrown. */
@@ -175,7 +178,7 @@ class Recovery {
   constructor(options: RecoverOptions, survey: Survey) {
     this.#options = options;
     this.#survey = survey;
-    this.#replay = new Replay(new Ledger(), options.decodeConfig, options.logMemory);
+    this.#replay = new Replay(options.ledger, options.decodeConfig, options.logMemory);
   }
 
   run(): Recovered {
@@ -291,8 +294,8 @@ class Recovery {
     }
     const payload = readPayload(place.bytes, frame);
     const segment = proven ? place.segment : this.#options.newSegment;
-    this.#replay.apply(frame, payload, segment);
-    if (!proven && isMoved(frame)) this.#moved.push({ frame, payload });
+    this.#replay.apply(frame, payload, { segment, readFrom: place.segment });
+    if (!proven && isMoved(frame)) this.#moved.push({ frame, payload, segment: place.segment });
   }
 
   /** Handles missing frames between the last accepted frame and `nextSeq` (exclusive). */

@@ -1,8 +1,10 @@
 /**
  * Replaces damaged files of a running journal. A segment goes as in a compaction: its live entries
- * are copied forward, but from the logs in memory, and then it is deleted with all older ones.
+ * are copied forward, but from the logs, and then it is deleted with all older ones. An entry that
+ * has left the memory needs its own frame intact. Otherwise the segment stays until a checkpoint.
  */
 
+import type { Entry } from '../raft/entry.ts';
 import { copyLive, type LiveEntries } from './copy-forward.ts';
 import { writeDurableMark } from './encode.ts';
 import type { FrameWriter } from './frame-writer.ts';
@@ -13,7 +15,10 @@ import type { ExpectedSegment } from './segment-check.ts';
 import { SEGMENT_HEADER_BYTES } from './segment.ts';
 
 /** The parts of a journal that its renewal uses. */
-export interface RenewalParts extends Pick<OpenedJournal, 'ledger' | 'meta' | 'spares' | 'end'> {
+export interface RenewalParts extends Pick<
+  OpenedJournal,
+  'ledger' | 'meta' | 'spares' | 'end' | 'reader'
+> {
   readonly options: JournalOptions;
   readonly writer: FrameWriter;
   /** Flushes, and runs `step` before the next write, with its changes so far. A throw is fatal. */
@@ -83,11 +88,14 @@ export class JournalRenewal {
 
   /** Copies one segment in each flush. */
   #emptyThrough(last: number, entriesOf: LiveEntries, done: (isDone: boolean) => void): void {
-    const { ledger, writer: out, betweenSyncs } = this.#parts;
+    const { ledger, writer: out, betweenSyncs, reader } = this.#parts;
+    // An entry may read its data only when that is used.
+    const load = ({ index, term, kind, data }: Entry): Entry => ({ index, term, kind, data });
+    const loaded: LiveEntries = (range) => reader.attempt(() => entriesOf(range).map(load)) ?? [];
     betweenSyncs((changes) => {
       const segment = ledger.segments.find((seq) => seq <= last && !ledger.isFree(seq));
       if (segment === undefined) done(true);
-      else if (!copyLive({ segment, entriesOf }, ledger, { out, changes })) done(false);
+      else if (!copyLive({ segment, entriesOf: loaded }, ledger, { out, changes })) done(false);
       else this.#emptyThrough(last, entriesOf, done);
     });
   }

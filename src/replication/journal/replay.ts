@@ -1,9 +1,9 @@
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { Index } from '../raft/entry.ts';
-import { type LogMemory, unlimitedMemory } from '../raft/log-memory.ts';
+import type { LogMemory } from '../raft/log-memory.ts';
 import { type Frame, FRAME_COPIED, frameBytes } from './frame.ts';
 import { GroupLog } from './group-log.ts';
-import type { Ledger } from './ledger.ts';
+import type { FrameSource, Ledger } from './ledger.ts';
 import {
   type Checkpoint,
   decodeCheckpoint,
@@ -14,6 +14,12 @@ import {
   decodeMark,
   decodeRecovering,
 } from './record.ts';
+
+/** The segments of a frame. They differ if recovery moves the frame. */
+interface ReplayedSegment {
+  readonly segment: number;
+  readonly readFrom: number;
+}
 
 /**
  * Rebuilds each group's log and state by applying journal frames in the order they were written.
@@ -33,7 +39,7 @@ export class Replay {
   readonly #decodeConfig: DecodeConfig;
   readonly #memory: LogMemory;
 
-  constructor(ledger: Ledger, decodeConfig: DecodeConfig, memory: LogMemory = unlimitedMemory()) {
+  constructor(ledger: Ledger, decodeConfig: DecodeConfig, memory: LogMemory) {
     this.#memory = memory;
     this.ledger = ledger;
     this.#decodeConfig = decodeConfig;
@@ -41,15 +47,15 @@ export class Replay {
 
   /**
    * Replays an undamaged journal record (`frame`). `segment` is the number of the journal file that
-   * will hold the record after recovery.
+   * will hold the record after recovery, and `readFrom` that of the file that holds it now.
    */
-  apply(frame: Frame, payload: Uint8Array, segment: number): void {
+  apply(frame: Frame, payload: Uint8Array, { segment, readFrom }: ReplayedSegment): void {
     const { group } = frame;
     const { ledger } = this;
     const decode = this.#decodeConfig;
     switch (frame.kind) {
       case 'entries':
-        this.#entries(frame, payload, segment);
+        this.#entries(frame, payload, { segment, readFrom });
         break;
       case 'hard-state': {
         const { commit, hardState } = decodeHardState(payload, frame.term);
@@ -129,26 +135,33 @@ export class Replay {
     }
   }
 
-  #entries(frame: Frame, payload: Uint8Array, segment: number): void {
-    const { group, first, count } = frame;
+  #entries(frame: Frame, payload: Uint8Array, { segment, readFrom }: ReplayedSegment): void {
+    const { group, first, count, offset } = frame;
+    const source: FrameSource = { segment: readFrom, start: 0 };
     const { commit, entries } = decodeEntries(payload, frame);
     const log = this.#log(group);
-    const range = { group, first, last: first + count - 1, bytes: frameBytes(frame.length) };
+    const range = {
+      group,
+      first,
+      last: first + count - 1,
+      bytes: frameBytes(frame.length),
+      offset,
+    };
     if ((frame.flags & FRAME_COPIED) === 0) {
       log.put(first, entries);
-      this.ledger.apply({ kind: 'entries', ...range, commit }, segment);
+      this.ledger.apply({ kind: 'entries', ...range, commit }, segment, source);
     } else {
       log.fill(entries);
-      this.ledger.apply({ kind: 'copied', ...range }, segment);
+      this.ledger.apply({ kind: 'copied', ...range }, segment, source);
     }
   }
 
   #loseEntries(frame: Frame, segment: number): string {
-    const { group, first, count, term } = frame;
+    const { group, first, count, term, offset } = frame;
     const last: Index = first + count - 1;
     if ((frame.flags & FRAME_COPIED) === 0) {
       this.#log(group).lose(first, count);
-      const range = { group, first, last, bytes: frameBytes(frame.length), commit: 0 };
+      const range = { group, first, last, bytes: frameBytes(frame.length), offset, commit: 0 };
       this.ledger.apply({ kind: 'entries', ...range }, segment);
     }
     return `entries ${first} to ${last} (term ${term}) of Raft group ${group}`;
@@ -163,7 +176,7 @@ export class Replay {
       this.forgotten.delete(group);
       this.voteLost.delete(group);
       this.ledger.adopt(summary);
-      const log = this.logs.get(group) ?? new GroupLog(last, this.#memory);
+      const log = this.logs.get(group) ?? new GroupLog(last, { memory: this.#memory, group });
       this.logs.set(group, log);
       log.endAt(last);
       log.forget(mark?.index ?? 0);
@@ -187,7 +200,7 @@ export class Replay {
     this.forgotten.delete(group);
     const known = this.logs.get(group);
     if (known !== undefined) return known;
-    const log = new GroupLog(0, this.#memory);
+    const log = new GroupLog(0, { memory: this.#memory, group });
     this.logs.set(group, log);
     return log;
   }

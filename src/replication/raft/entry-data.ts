@@ -1,8 +1,7 @@
 import { assert, must } from '../../base/pure/assert.ts';
 import { NO_BYTES } from '../../base/pure/bytes.ts';
 import { lastWhere } from '../../base/pure/search.ts';
-import type { SpooledBytes } from '../../base/pure/spooled.ts';
-import { type LogBuffer, type LogMemory, type LogSpool, unlimitedMemory } from './log-memory.ts';
+import { type LogBuffer, type LogMemory, unlimitedMemory } from './log-memory.ts';
 
 /** Size of the first buffer. Each new one is twice the data of the last, up to a maximum. */
 const BUFFER_BYTES_MIN = 4_096;
@@ -17,15 +16,14 @@ const ADOPTED_SHARE_MIN = 7 / 8;
 /** So many buffers fit into the node's limit, because each log leaves one partly empty. */
 const BUFFERS_MIN = 512;
 
-/** The objects of a part, spooled or not, take about this much of V8's heap. */
+/** The objects of a part take about this much of V8's heap. */
 const PART_OVERHEAD_BYTES = 768;
 
-/** Holds `length` bytes from the position `start`: in memory, in a file, or in both. */
+/** Holds `length` bytes from the position `start`. */
 interface Part extends LogBuffer {
   readonly start: number;
   length: number;
-  bytes: Uint8Array | null;
-  spooled: SpooledBytes | null;
+  readonly bytes: Uint8Array;
 }
 
 /**
@@ -33,19 +31,18 @@ interface Part extends LogBuffer {
  * about 500 more bytes per entry. Positions are byte offsets from the beginning of the log.
  *
  * Written bytes are never modified, because pending disk writes and messages hold views of them.
+ * At a limit of the memory, the oldest buffers go, but only those whose data the journal has.
  */
 export class EntryData {
   /** A replaceable callback for when a buffer leaves the memory, which its views would prevent. */
   onUnloaded: () => void = () => {};
+  /** The newest data, without gaps. */
   readonly #parts: Part[] = [];
   #memory: LogMemory;
-  #spool: LogSpool | null = null;
-  /** The parts that no file has, oldest first. */
-  readonly #unspooled = new Set<Part>();
   #memoryBytes = 0;
   #overheadBytes = 0;
-  /** The spooled part that was read last. The next entry is likely to be in it too. */
-  #loaded: Part | null = null;
+  /** The journal has the data before this position. */
+  #durableEnd = 0;
   #end = 0;
   /** The newest buffer is full when `#end` reaches this byte offset in the log. */
   #limit = 0;
@@ -59,10 +56,9 @@ export class EntryData {
     return this.#overheadBytes;
   }
 
-  /** Whether a view of the data from position `start` on may have to read a file. */
-  isSpooledFrom(start: number): boolean {
-    if (this.#unspooled.size === this.#parts.length) return false;
-    return start < (this.#unspooled.values().next().value?.start ?? this.#end);
+  /** Whether all data from position `start` on is in memory. */
+  isLoadedFrom(start: number): boolean {
+    return start >= (this.#parts[0]?.start ?? this.#end);
   }
 
   /** Counts the memory that the log takes beside its data, of which it has `indexBytes` itself. */
@@ -78,16 +74,26 @@ export class EntryData {
     if (length === 0) return;
     if (this.#end + length > this.#limit) this.#addPart(data);
     const part = must(this.#parts.at(-1), () => 'The log has no buffer');
-    if (part.bytes !== data) this.#bytesOf(part).set(data, part.length);
+    if (part.bytes !== data) part.bytes.set(data, part.length);
     part.length += length;
     this.#end += length;
   }
 
-  /** Returns the bytes from `start` to `end`, which must come from a single `append` call. */
-  view(start: number, end: number): Uint8Array {
+  /**
+   * Returns the bytes from `start` to `end`, which must come from a single `append` call, or null
+   * if they have left the memory.
+   */
+  view(start: number, end: number): Uint8Array | null {
     if (start === end) return NO_BYTES;
-    const part = must(this.#parts[this.#find(start)], () => `The log has no data at byte ${start}`);
-    return this.#bytesOf(part).subarray(start - part.start, end - part.start);
+    const part = this.#parts[this.#find(start)];
+    return part?.bytes.subarray(start - part.start, end - part.start) ?? null;
+  }
+
+  /** Notes that the journal has the data before position `end`, which may now leave the memory. */
+  setDurable(end: number): void {
+    this.#durableEnd = end;
+    if (this.#memory.isExceeded) this.#memory.makeRoom(0);
+    this.#keepOwnLimit();
   }
 
   /** Discards the data at and after position `end`. */
@@ -96,7 +102,10 @@ export class EntryData {
       end <= this.#end,
       () => `Cannot truncate log data at byte ${end}: it ends at ${this.#end}`,
     );
-    for (const part of this.#parts.splice(this.#find(end - 1) + 1)) this.#release(part);
+    for (const part of this.#parts.splice(this.#find(end - 1) + 1)) this.#forget(part);
+    const newest = this.#parts.at(-1);
+    if (newest !== undefined) newest.length = end - newest.start;
+    this.#durableEnd = Math.min(this.#durableEnd, end);
     this.#end = end;
     this.#limit = end;
   }
@@ -104,13 +113,13 @@ export class EntryData {
   /** Releases the buffers that lie entirely before position `start`. */
   compact(start: number): void {
     const count = start === this.#end ? this.#parts.length : this.#find(start);
-    for (const part of this.#parts.splice(0, count)) this.#release(part);
+    for (const part of this.#parts.splice(0, count)) this.#forget(part);
     if (this.#parts.length === 0) this.#limit = this.#end;
   }
 
-  /** Leaves the node's limit, and frees the files. The data in them must not be read afterwards. */
+  /** Leaves the node's limit. */
   close(): void {
-    for (const part of this.#parts) this.#release(part);
+    for (const part of this.#parts) this.#forget(part);
     this.#memory.addOverhead(-this.#overheadBytes);
     this.#memory = unlimitedMemory();
   }
@@ -131,57 +140,33 @@ export class EntryData {
     const isAdopted =
       length >= BUFFER_BYTES_MAX && length >= ADOPTED_SHARE_MIN * data.buffer.byteLength;
     const bytes = isAdopted ? data : new Uint8Array(Math.max(size, length));
-    for (const oldest of this.#unspooled)
-      if (this.#memoryBytes <= this.#memory.limits.eachBytes || !this.#unload(oldest)) break;
-    const part = this.#makePart();
-    this.#hold(part, bytes);
-    this.#parts.push(part);
-    this.#unspooled.add(part);
-    this.#limit = this.#end + bytes.length;
-  }
-
-  #makePart(): Part {
-    const unload = (): boolean => this.#unload(part);
-    const part: Part = { start: this.#end, length: 0, bytes: null, spooled: null, unload };
-    return part;
-  }
-
-  #hold(part: Part, bytes: Uint8Array): void {
     const { byteLength } = bytes.buffer;
+    const unload = (): boolean => this.#unload(part);
+    const part: Part = { start: this.#end, length: 0, bytes, unload };
     this.#memory.makeRoom(byteLength);
     this.#memory.add(part, byteLength);
     this.#memoryBytes += byteLength;
-    part.bytes = bytes;
+    this.#parts.push(part);
+    this.#limit = this.#end + bytes.length;
+  }
+
+  /** The newest buffer stays, because the entries that are applied next are in it. */
+  #keepOwnLimit(): void {
+    while (this.#memoryBytes > this.#memory.limits.eachBytes && this.#parts.length > 1)
+      if (this.#parts[0]?.unload() !== true) return;
   }
 
   #unload(part: Part): boolean {
-    this.#spool ??= this.#memory.makeSpool();
-    part.spooled ??= this.#spool(this.#bytesOf(part).subarray(0, part.length));
-    if (part.spooled === null) return false;
-    if (part === this.#parts.at(-1)) this.#limit = this.#end;
-    part.bytes = null;
+    if (part.start + part.length > this.#durableEnd) return false;
+    assert(part === this.#parts[0], () => `The log has data before its byte ${part.start}`);
+    this.#parts.shift();
+    if (this.#parts.length === 0) this.#limit = this.#end;
     this.#forget(part);
     this.onUnloaded();
     return true;
   }
 
-  #bytesOf(part: Part): Uint8Array {
-    if (part.bytes !== null) return part.bytes;
-    const bytes = must(part.spooled, () => `The log has lost byte ${part.start}`).read();
-    if (this.#loaded !== null) this.#unload(this.#loaded);
-    this.#hold(part, bytes);
-    this.#loaded = part;
-    return bytes;
-  }
-
-  #release(part: Part): void {
-    this.#forget(part);
-    part.spooled?.release();
-  }
-
   #forget(part: Part): void {
-    if (this.#loaded === part) this.#loaded = null;
-    this.#unspooled.delete(part);
     this.#memoryBytes -= this.#memory.remove(part);
   }
 }

@@ -1,13 +1,24 @@
-import type { SpooledBytes } from '../../base/pure/spooled.ts';
+import type { GroupId } from '../../base/pure/ids.ts';
+import type { Index, Position } from './entry.ts';
 
-/** Data always gets this part of the limit, so that new entries are not spooled at once. */
+/** Data always gets this part of the limit, so that new entries do not leave the memory at once. */
 const DATA_SHARE_MIN = 1 / 4;
 
 /** `makeRoom` frees this part of the limit too, so that growing overhead seldom has to call it. */
 const MARGIN = 1 / 32;
 
-/** Writes the data of one log to temporary files. Returns null if the disk cannot take it. */
-export type LogSpool = (bytes: Uint8Array) => SpooledBytes | null;
+/** The durable entries of all logs of a node. */
+export interface JournaledEntries {
+  has(group: GroupId, index: Index): boolean;
+  /** Returns the data of an entry. @throws {QuorliteError} `disk`, and the node then stops */
+  read(group: GroupId, position: Position): Uint8Array;
+}
+
+/** The memory of a node's logs, and the group under which its journal has one of them. */
+export interface LogPlace {
+  readonly memory: LogMemory;
+  readonly group: GroupId;
+}
 
 /** How much of the logs stays in memory. */
 export interface LogMemoryLimits {
@@ -17,19 +28,18 @@ export interface LogMemoryLimits {
 
 /** Data of a log that is in memory. */
 export interface LogBuffer {
-  /** Leaves the memory, with a call of `remove`. Returns false if the disk cannot take the data. */
+  /** Leaves the memory, with a call of `remove`. Returns false if the data is not durable yet. */
   unload(): boolean;
 }
 
 /**
- * Keeps the logs of a node within one limit. Beyond it, the oldest data of any log moves to
- * temporary files. That needs no checkpoint, so it also works in the middle of a transaction, and
- * while the journal is replayed.
+ * Keeps the logs of a node within one limit. Beyond it, the oldest data of any log leaves the
+ * memory, and is read from the journal when it is needed. That takes no checkpoint and no write, so
+ * it also works in the middle of a transaction, on a full disk, and while the journal is replayed.
  */
 export class LogMemory {
   readonly limits: LogMemoryLimits;
-  /** Each log has files of its own, because a file is freed only as a whole. */
-  readonly makeSpool: () => LogSpool;
+  readonly journal: JournaledEntries;
   /** The most that `bytes` has been. */
   peakBytes = 0;
   /** The size of each buffer, oldest first. */
@@ -37,13 +47,17 @@ export class LogMemory {
   #dataBytes = 0;
   #overheadBytes = 0;
 
-  constructor(limits: LogMemoryLimits, makeSpool: () => LogSpool) {
+  constructor(limits: LogMemoryLimits, journal: JournaledEntries) {
     this.limits = limits;
-    this.makeSpool = makeSpool;
+    this.journal = journal;
   }
 
   get bytes(): number {
     return this.#dataBytes + this.#overheadBytes;
+  }
+
+  get isExceeded(): boolean {
+    return this.bytes > this.limits.allBytes;
   }
 
   /** The part of `bytes` that says where the entries are. Only compaction frees it. */
@@ -58,13 +72,13 @@ export class LogMemory {
     this.peakBytes = Math.max(this.peakBytes, this.bytes);
   }
 
-  /** Unloads buffers until `bytes` more fit, as far as the disk takes them. */
+  /** Unloads buffers until `bytes` more fit, as far as their data is durable. */
   makeRoom(bytes: number): void {
     const { allBytes } = this.limits;
     for (const buffer of this.#buffers.keys()) {
       const leftBytes = (1 - MARGIN) * allBytes - this.#overheadBytes;
       if (this.#dataBytes + bytes <= Math.max(leftBytes, DATA_SHARE_MIN * allBytes)) return;
-      if (!buffer.unload()) return;
+      buffer.unload();
     }
   }
 
@@ -82,13 +96,20 @@ export class LogMemory {
     return bytes;
   }
 
-  /** Once the limit is exceeded, the disk is asked again only for a new buffer. */
+  /** Once the limit is exceeded, only a new buffer or a sync can free any. */
   #isFullWith(bytes: number): boolean {
     return this.bytes <= this.limits.allBytes && this.bytes + bytes > this.limits.allBytes;
   }
 }
 
-/** Returns memory for a log that belongs to no node, and is never spooled. */
+const NO_JOURNAL: JournaledEntries = {
+  has: () => false,
+  read(_group, { index }) {
+    throw new Error(`Entry ${index} has left a log without a limit`);
+  },
+};
+
+/** Returns memory for a log that belongs to no node, and keeps all its entries. */
 export function unlimitedMemory(): LogMemory {
-  return new LogMemory({ allBytes: Infinity, eachBytes: Infinity }, () => () => null);
+  return new LogMemory({ allBytes: Infinity, eachBytes: Infinity }, NO_JOURNAL);
 }

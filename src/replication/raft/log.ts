@@ -2,12 +2,12 @@ import { assert, must } from '../../base/pure/assert.ts';
 import { lastWhere } from '../../base/pure/search.ts';
 import { EntryData } from './entry-data.ts';
 import type { Entry, EntryKind, Index, Position, Term } from './entry.ts';
-import type { LogMemory } from './log-memory.ts';
+import type { LogPlace } from './log-memory.ts';
 
 /** Approximate size of an entry excluding its data, in memory and on the wire. */
 const ENTRY_OVERHEAD_BYTES = 24;
 
-/** A longer range of a spooled log is read entry by entry, and so never is in memory at once. */
+/** A longer range is read from the journal entry by entry, and so never is in memory at once. */
 const EAGER_BYTES_MAX = 16_777_216;
 
 /** A longer range does not stay cached, because its objects would remain while the log is idle. */
@@ -37,6 +37,7 @@ export function entryBytes(entry: Entry): number {
 export class Log {
   #start: Position;
   readonly #data: EntryData;
+  readonly #place: LogPlace | undefined;
   /** The byte position at which each entry's data ends, in log order. */
   #ends: number[] = [];
   /** In log order. Each has an entry that is in the log. */
@@ -49,8 +50,9 @@ export class Log {
    */
   #memo: { after: Index; through: Index; entries: readonly Entry[] } | null = null;
 
-  constructor(start: Position, entries: readonly Entry[], memory?: LogMemory) {
-    this.#data = new EntryData(memory);
+  constructor(start: Position, entries: readonly Entry[], place?: LogPlace) {
+    this.#place = place;
+    this.#data = new EntryData(place?.memory);
     this.#data.onUnloaded = (): void => void (this.#memo = null);
     this.#start = start;
     this.append(entries, 0);
@@ -104,14 +106,14 @@ export class Log {
     const memo = this.#memo;
     if (memo !== null && memo.after === after && memo.through === through) return memo.entries;
     const entries: Entry[] = [];
-    const isSpooled = this.#data.isSpooledFrom(this.#dataEnd(after));
+    const isLoaded = this.#data.isLoadedFrom(this.#dataEnd(after));
     const isLong = through > after + 1 && this.bytes(after, through) > EAGER_BYTES_MAX;
     for (let index = after + 1; index <= through; index++) {
       const { term, kind } = this.#spanAt(index);
-      if (isSpooled && isLong) entries.push(this.lazyEntry(index));
+      if (!isLoaded && isLong) entries.push(this.lazyEntry(index));
       else entries.push({ index, term, kind, data: this.#dataOf(index) });
     }
-    if (!isSpooled) this.#memo = { after, through, entries };
+    if (isLoaded) this.#memo = { after, through, entries };
     return entries;
   }
 
@@ -177,6 +179,11 @@ export class Log {
       previous = entry;
     }
     this.#countOverhead();
+  }
+
+  /** Notes that the journal has the entries up to `index`, so that they may leave the memory. */
+  setDurable(index: Index): void {
+    this.#data.setDurable(this.#dataEnd(index));
   }
 
   /** Removes the entries at and after `index`. */
@@ -252,7 +259,10 @@ export class Log {
   }
 
   #dataOf(index: Index): Uint8Array {
-    return this.#data.view(this.#dataEnd(index - 1), this.#dataEnd(index));
+    const data = this.#data.view(this.#dataEnd(index - 1), this.#dataEnd(index));
+    if (data !== null) return data;
+    const { memory, group } = must(this.#place, () => `The log has lost entry ${index}`);
+    return memory.journal.read(group, { index, term: this.#spanAt(index).term });
   }
 
   /** Keeps only the entry metadata at array offsets [from, to). */

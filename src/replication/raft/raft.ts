@@ -108,6 +108,7 @@ export class Raft {
   ioDone(ticket: number): void {
     const state = this.#state;
     state.writes.ioDone(ticket);
+    state.log.setDurable(state.writes.durable);
     finishRecovery(state);
     countOwnVote(state);
     if (state.role.kind === 'leader') maybeCommit(state, state.role);

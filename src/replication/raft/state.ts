@@ -8,7 +8,7 @@ import type { Config } from './config.ts';
 import type { Leadership, SnapshotMark } from './effects.ts';
 import type { HardState, Index, Term } from './entry.ts';
 import { FollowerReads } from './follower-reads.ts';
-import type { LogMemory } from './log-memory.ts';
+import type { LogPlace } from './log-memory.ts';
 import type { Log } from './log.ts';
 import type { Settings } from './options.ts';
 import { Outbox } from './outbox.ts';
@@ -33,7 +33,7 @@ export interface Restored {
   /** Set if the log on disk is unusable. The first write then replaces it. */
   readonly replacesLog?: true;
   /** Default: the whole log stays in memory. */
-  readonly memory?: LogMemory | undefined;
+  readonly place?: LogPlace | undefined;
   /** Default: none are kept. */
   readonly compacted?: CompactedEntries | undefined;
 }
@@ -243,7 +243,7 @@ export class State {
     this.random = context.random;
     const configs = entries.filter(({ kind }) => kind === 'config');
     this.configs = new ConfigHistory(mark, configs);
-    this.log = openLog(mark, entries, restored.memory);
+    this.log = openLog(mark, entries, restored.place);
     this.compacted = restored.compacted ?? NONE_KEPT;
     this.writes = new Writes(this.log.last);
     if (restored.replacesLog === true) this.writes.installed(mark);

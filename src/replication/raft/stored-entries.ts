@@ -6,7 +6,7 @@
 import { must } from '../../base/pure/assert.ts';
 import { NO_BYTES } from '../../base/pure/bytes.ts';
 import type { Entry, Position } from './entry.ts';
-import type { LogMemory } from './log-memory.ts';
+import type { LogPlace } from './log-memory.ts';
 import { Log } from './log.ts';
 
 /** An array, or `PackedEntries`. Do not keep an entry beyond the current turn. */
@@ -24,10 +24,15 @@ export interface StoredEntries extends Iterable<Entry> {
  */
 export class PackedEntries implements StoredEntries {
   #log: Log | null;
-  #outline: readonly Entry[] = [];
+  /** It is read at once, because the journal forgets a removed group before `take`. */
+  readonly #outline: readonly Entry[];
 
   constructor(log: Log) {
     this.#log = log;
+    this.#outline = log.lastOfEachKind().map((entry) => {
+      const { index, term, kind } = entry;
+      return { index, term, kind, data: kind === 'config' ? entry.data.slice() : NO_BYTES };
+    });
   }
 
   get isTaken(): boolean {
@@ -65,21 +70,19 @@ export class PackedEntries implements StoredEntries {
   /** Returns the log to the first caller, who must close it. */
   take(): Log | null {
     const log = this.#log;
-    if (log === null) return null;
-    this.#outline = log.lastOfEachKind().map((entry) => {
-      const { index, term, kind } = entry;
-      return { index, term, kind, data: kind === 'config' ? entry.data.slice() : NO_BYTES };
-    });
     this.#log = null;
     return log;
   }
 }
 
 /** Returns the log of a group that opens. */
-export function openLog(start: Position, entries: StoredEntries, memory?: LogMemory): Log {
+export function openLog(start: Position, entries: StoredEntries, place?: LogPlace): Log {
   if (entries instanceof PackedEntries)
     return must(entries.take(), () => `The log after entry ${start.index} was opened before`);
-  return new Log({ index: start.index, term: start.term }, [...entries], memory);
+  const log = new Log({ index: start.index, term: start.term }, [...entries], place);
+  // The first entry of a new group may still be on its way to the disk.
+  if (place?.memory.journal.has(place.group, log.last) === true) log.setDurable(log.last);
+  return log;
 }
 
 /** Whether only the last entry of each kind is left, because the group has opened or gone. */
@@ -87,7 +90,7 @@ export function isOutline(entries: StoredEntries): boolean {
   return entries instanceof PackedEntries && entries.isTaken;
 }
 
-/** Frees the memory and the files of entries, unless their group has opened them. */
+/** Frees the memory of entries, unless their group has opened them. */
 export function discardEntries(entries: StoredEntries | undefined): void {
   if (entries instanceof PackedEntries) entries.take()?.close();
 }

@@ -92,7 +92,7 @@ export const METRICS = {
   quorlite_raft_last_index: ['gauge', 'Index of the last log entry.'],
   quorlite_raft_commit_index: ['gauge', 'Index of the last committed log entry.'],
   quorlite_raft_applied_index: ['gauge', 'Index of the last log entry visible to reads.'],
-  quorlite_log_bytes: ['gauge', 'Size of the log entries, in memory or in temporary files.'],
+  quorlite_log_bytes: ['gauge', 'Size of the log entries, in memory or only in the journal.'],
   quorlite_writes_waiting: [
     'gauge',
     'Writes that are queued, executing, or waiting for replication.',
