@@ -96,6 +96,14 @@ export class Inode {
     for (let at = Math.floor(position / SECTOR_BYTES); at <= last; at++) this.#dirty.add(at);
   }
 
+  /** Shortens the file. The disk keeps its old end until a later sync completes. */
+  truncate(size: number): void {
+    this.#cached.fill(0, size);
+    this.#size = size;
+    this.#early = this.#early.filter(({ position }) => position < size);
+    this.#dirty = new Set(this.#dirty.values().filter((sector) => sector * SECTOR_BYTES < size));
+  }
+
   /** Starts a sync of all writes so far. They become durable at `completesAt`. */
   beginSync(begunAt: number, completesAt: number): void {
     const sectors = [...this.#dirty];
@@ -127,7 +135,8 @@ export class Inode {
       forEachRun(sectors, (from, count) => {
         this.#keep(sectors[from] as number, contents, { from, count });
       });
-      this.#durableSize = Math.max(this.#durableSize, size);
+      if (size < this.#durableSize) this.#durable.fill(0, size);
+      this.#durableSize = size;
     }
   }
 

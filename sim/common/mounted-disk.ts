@@ -134,6 +134,11 @@ class MountedFile implements DiskFile {
     this.#inode.write(bytes, position, this.#when());
   }
 
+  truncate(length: number): void {
+    if (this.#machine.fails('write')) throw broken('truncate');
+    this.#inode.truncate(length);
+  }
+
   sync(): void {
     const takes = this.#machine.syncTakes(this.#lifetime.time);
     if (this.#machine.fails('sync')) {

@@ -30,6 +30,26 @@ export const MEMORY_BUGS: Readonly<Record<string, Bug>> = {
     story: 'memory/mixed',
     edits: [['replication/journal/open-journal.ts', 'start + movedOffsetOf(old)', 'old.offset']],
   },
+  'memory: a checkpoint takes over any version that it finds in the tail': {
+    story: 'memory/mixed',
+    edits: [['sqlite/pages/slots.ts', 'slot === 0 || slot === kept', 'slot === 0 || kept !== 0']],
+  },
+  'memory: main.db is replaced with the pages in its tail': {
+    story: 'memory/mixed',
+    edits: [
+      [
+        'sqlite/pages/live-state.ts',
+        "if (kind !== 'none') yield* vacate",
+        "if (kind === 'log') yield* vacate",
+      ],
+    ],
+  },
+  'memory: the tail is written and cut during a checkpoint': {
+    story: 'memory/mixed',
+    edits: [
+      ['sqlite/pages/live-state.ts', 'this.#isCommitting || this.#unfinished !== null', 'false'],
+    ],
+  },
   'memory: no database gives up pages for another': {
     story,
     edits: [['sqlite/pages/slots.ts', 'frames.holders.add(this);', '']],

@@ -150,6 +150,7 @@ function plain(file: DiskFile): DiskFile {
     write: (bytes, position) => {
       file.write(bytes, position);
     },
+    truncate: (length) => file.truncate(length),
     sync: () => {
       file.sync();
     },

@@ -335,6 +335,12 @@ class MemoryHandle implements DiskFile {
     file.write(bytes, position);
   }
 
+  truncate(length: number): void {
+    const file = this.#open();
+    this.#disk.injectFault('write', this.#path);
+    file.truncate(length);
+  }
+
   sync(): void {
     this.#sync(this.#open());
   }

@@ -36,6 +36,14 @@ export class MemoryFile {
     }
   }
 
+  /** The durable contents stay until the next sync. */
+  truncate(length: number): void {
+    this.#bytes.fill(0, length);
+    this.#size = length;
+    for (const sector of this.#dirty)
+      if (sector * SECTOR_BYTES >= length) this.#dirty.delete(sector);
+  }
+
   /** Returns the sectors that a sync started now would make durable. */
   pending(): PendingSectors {
     return new Set(this.#dirty);
@@ -45,7 +53,7 @@ export class MemoryFile {
   sync(sectors: PendingSectors = this.pending()): void {
     for (const sector of sectors) this.#keep(sector);
     this.#durableSize = this.#size;
-    this.#durable = grown(this.#durable, this.#size);
+    this.#durable = grown(this.#durable, this.#size).fill(0, this.#size);
   }
 
   /** Marks dirty sectors as clean without making them durable, as a failed sync does. */
@@ -90,6 +98,7 @@ export class MemoryFile {
   #keep(sector: number): void {
     const from = sector * SECTOR_BYTES;
     const to = Math.min(from + SECTOR_BYTES, this.#size);
+    if (from >= to) return;
     this.#durable = grown(this.#durable, to);
     this.#durable.set(this.#bytes.subarray(from, to), from);
     this.#dirty.delete(sector);

@@ -151,6 +151,10 @@ class NodeFile implements DiskFile {
     }
   }
 
+  truncate(length: number): void {
+    attempt(`truncate ${this.#path}`, () => fs.ftruncateSync(this.#descriptor, length));
+  }
+
   sync(): void {
     try {
       fs.fdatasyncSync(this.#descriptor);

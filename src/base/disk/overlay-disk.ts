@@ -17,6 +17,8 @@ const MEMORY_BLOCKS_MAX = 512;
 interface OverlayFile {
   /** The real file that has the unchanged blocks, or null. */
   readonly source: string | null;
+  /** From here on, the source was cut off. */
+  sourceEnd: number;
   size: number;
   readonly blocks: Map<number, Uint8Array | SpooledBytes>;
   names: number;
@@ -56,6 +58,7 @@ export class OverlayDisk implements Disk, Disposable {
       size: () => file.size,
       read: (into, position) => read({ file, source }, into, position),
       write: (bytes, position) => this.#write({ file, source }, bytes, position),
+      truncate: (length) => this.#truncate({ file, source }, length),
       sync: () => {},
       syncSoon: (done) => this.#clock.defer(() => done(null)),
       close: () => {
@@ -168,12 +171,21 @@ export class OverlayDisk implements Disk, Disposable {
     opened.file.size = Math.max(opened.file.size, position + bytes.length);
   }
 
+  #truncate(opened: OpenedFile, length: number): void {
+    const { file } = opened;
+    const start = length % BLOCK_BYTES;
+    if (start > 0) this.#editable(opened, Math.floor(length / BLOCK_BYTES)).fill(0, start);
+    this.#freeBlocks(file, Math.ceil(length / BLOCK_BYTES));
+    file.size = length;
+    file.sourceEnd = Math.min(file.sourceEnd, length);
+  }
+
   /** Returns a block in memory, and moves the oldest other one to the temporary file. */
   #editable({ file, source }: OpenedFile, number: number): Uint8Array {
     const stored = file.blocks.get(number);
     if (isBytes(stored)) return stored;
     const block = stored?.read() ?? new Uint8Array(BLOCK_BYTES);
-    if (stored === undefined) source?.read(block, number * BLOCK_BYTES);
+    if (stored === undefined) readSource({ file, source }, block, number * BLOCK_BYTES);
     else stored.release();
     file.blocks.set(number, block);
     this.#inMemory.set(block, [file, number]);
@@ -187,11 +199,16 @@ export class OverlayDisk implements Disk, Disposable {
 
   #freeIfUnused(file: OverlayFile): void {
     assert(file.names >= 0, () => `${file.source} has lost a name twice`);
-    if (file.names + file.handles > 0) return;
-    for (const block of file.blocks.values())
+    if (file.names + file.handles === 0) this.#freeBlocks(file, 0);
+  }
+
+  #freeBlocks(file: OverlayFile, first: number): void {
+    for (const [number, block] of file.blocks) {
+      if (number < first) continue;
       if (isBytes(block)) this.#inMemory.delete(block);
       else block.release();
-    file.blocks.clear();
+      file.blocks.delete(number);
+    }
   }
 }
 
@@ -204,19 +221,25 @@ interface OpenedFile {
 type Piece = Readonly<Record<'number' | 'start' | 'done' | 'length', number>>;
 
 function newFile(source: string | null, size: number): OverlayFile {
-  return { source, size, blocks: new Map(), names: 0, handles: 0 };
+  return { source, sourceEnd: Infinity, size, blocks: new Map(), names: 0, handles: 0 };
 }
 
 function read({ file, source }: OpenedFile, into: Uint8Array, position: number): number {
-  if (source !== null && file.blocks.size === 0) return source.read(into, position);
+  if (source !== null && file.blocks.size === 0)
+    return readSource({ file, source }, into, position);
   const total = Math.max(0, Math.min(into.length, file.size - position));
   for (const { number, start, done, length } of piecesOf(position, total)) {
     const target = into.subarray(done, done + length);
     const stored = file.blocks.get(number);
-    if (stored === undefined) target.fill(0, source?.read(target, position + done) ?? 0);
+    if (stored === undefined) target.fill(0, readSource({ file, source }, target, position + done));
     else target.set((isBytes(stored) ? stored : stored.read()).subarray(start, start + length));
   }
   return total;
+}
+
+function readSource({ file, source }: OpenedFile, into: Uint8Array, position: number): number {
+  const length = Math.max(0, Math.min(into.length, file.sourceEnd - position));
+  return source?.read(into.subarray(0, length), position) ?? 0;
 }
 
 function* piecesOf(position: number, total: number): Generator<Piece> {

@@ -11,7 +11,8 @@ export interface BaseFile {
   /** Number of pages in the file, including those written by other threads before the call. */
   readonly pageCount: number;
   /**
-   * Copies the page with number `page` (1 to `pageCount`) to position `at` of the buffer `into`.
+   * Copies the page with number `page` (1 to `pageCount`, or one in the `FileTail`) to position
+   * `at` of the buffer `into`.
    *
    * @throws {DamagedPage} when the content is not what was written; `into` is then unspecified
    */

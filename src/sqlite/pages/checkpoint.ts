@@ -9,6 +9,7 @@ import { pause, synced, type Task } from '../../base/disk/task.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { type BaseFile, PAGE_BYTES } from './base-file.ts';
+import type { FileTail } from './file-tail.ts';
 import { toDisk } from './first-page.ts';
 import { pageChecksum } from './page-checksum.ts';
 import { PageSums } from './page-sums.ts';
@@ -42,13 +43,13 @@ export interface LiveFile {
  * must list the page numbers in ascending order.
  *
  * If the database has grown, the added pages are appended directly to `main.db` instead. That is
- * safe because no reader uses that part of the file yet.
+ * safe because no reader uses that part of the file yet. Those that `tail` has are only synced.
  */
 export function* writeChanges(
   log: PieceWriter,
   { pages, stamp }: NextState,
   changed: readonly number[],
-  { main, sums }: LiveFile,
+  { main, sums, tail }: LiveFile & { readonly tail: FileTail },
 ): Task<PageSums> {
   const common = Math.min(sums.pageCount, pages.pageCount);
   const next = yield* copySums(sums, common, log.clock);
@@ -63,7 +64,17 @@ export function* writeChanges(
   }
   if (pages.pageCount > common) {
     const end = new PieceWriter(main, log.clock, common * PAGE_BYTES);
-    yield* writePages(end, next, { pages, stamp }, common + 1);
+    for (let page = common + 1; page <= pages.pageCount; page++) {
+      if (tail.isWritten(page)) {
+        next.set(page, sums.get(page));
+        yield* end.skip(PAGE_BYTES);
+        continue;
+      }
+      pages.read(page, wal.page, 0);
+      next.set(page, pageChecksum(wal.page));
+      end.append(wal.page);
+      if (end.isFull) yield* end.flush();
+    }
     yield* end.finish();
   }
   next.pageCount = pages.pageCount;
@@ -86,15 +97,14 @@ function* copySums(from: PageSums, pageCount: number, clock: Clock): Task<PageSu
   return sums;
 }
 
-/** Writes page number `from` and all later pages, and records their checksums in `sums`. */
+/** Writes all pages, and records their checksums in `sums`. */
 export function* writePages(
   writer: PieceWriter,
   sums: PageSums,
   { pages, stamp }: Pick<NextState, 'pages' | 'stamp'>,
-  from: number,
 ): Task<void> {
   const bytes = new Uint8Array(PAGE_BYTES);
-  for (let page = from; page <= pages.pageCount; page++) {
+  for (let page = 1; page <= pages.pageCount; page++) {
     pages.read(page, bytes, 0);
     sums.set(page, pageChecksum(bytes));
     if (page === 1) sums.firstPage = toDisk(bytes, stamp);

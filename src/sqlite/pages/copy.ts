@@ -37,7 +37,7 @@ export function* writeCopy(
 ): Task<WrittenSnapshotFile> {
   return yield* writeNew(place, mark.index, function* (writer) {
     const sums = new PageSums();
-    yield* writePages(writer, sums, { pages, stamp: stampOf(mark) }, 1);
+    yield* writePages(writer, sums, { pages, stamp: stampOf(mark) });
     yield* writeState(writer, { mark, sums });
   });
 }

@@ -1,6 +1,6 @@
 import { assert } from '../../base/pure/assert.ts';
 import type { Heap } from '../wasm/files.ts';
-import { PAGE_BYTES } from './base-file.ts';
+import { type BaseFile, DamagedPage, PAGE_BYTES } from './base-file.ts';
 import { Draft } from './draft.ts';
 import { PageFrames } from './frames.ts';
 import { PageIndex, makeIndex } from './page-index.ts';
@@ -29,6 +29,14 @@ export interface DetachedWriterOptions {
  */
 const COUNTER_AT = 24;
 
+/** A worker's changed pages are its own, so none of them lies in `main.db`. */
+const NO_FILE: BaseFile = {
+  pageCount: 0,
+  read(page) {
+    throw new DamagedPage(page);
+  },
+};
+
 /**
  * Provides the database file for long write transactions on a worker thread. It collects the
  * changed pages privately. After each transaction, the caller sends the changes to the main thread.
@@ -50,7 +58,7 @@ export class DetachedWriter {
 
   constructor({ reader, spillPath, memory }: DetachedWriterOptions) {
     const frames = new PageFrames(Infinity, memory);
-    const options = { frames, memoryBytes: memory.byteLength, spillPath };
+    const options = { base: NO_FILE, frames, memoryBytes: memory.byteLength, spillPath };
     this.#slots = new Slots(options, new PageIndex(makeIndex()), {
       evict: () => false,
       maySpill: () => true,

@@ -4,6 +4,7 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import { type BaseFile, DamagedPage, PAGE_BYTES } from './base-file.ts';
 import { moveLog, overwrittenPages, writeChanges, writePages } from './checkpoint.ts';
 import { readPages, type SnapshotFile } from './copy.ts';
+import { FileTail } from './file-tail.ts';
 import { type AppendableState, prepareState, publishState } from './next-state.ts';
 import { PageSums } from './page-sums.ts';
 import { PieceWriter } from './piece-writer.ts';
@@ -33,6 +34,9 @@ export interface Change {
   readonly changed: readonly number[] | null;
 }
 
+/** Moves pages from the tail to the temporary file: all, or those that the checkpoint replaces. */
+export type VacateTail = (which: 'all' | 'other versions') => Task<void>;
+
 /** A checkpoint whose temporary file exists. */
 interface Begun {
   readonly kind: keyof typeof TARGETS;
@@ -56,6 +60,7 @@ interface Unfinished extends StateFileContent {
  */
 export class LiveState implements BaseFile {
   readonly sums: PageSums = new PageSums();
+  readonly tail: FileTail = new FileTail(this.sums, () => this.#isCheckpointing);
   mark: StateMark | null = null;
   /** Why the database files are unusable, or null if there is no problem. */
   problem: string | null = null;
@@ -63,6 +68,8 @@ export class LiveState implements BaseFile {
   #main: DiskFile | null = null;
   #pages: StoredPages | null = null;
   #unfinished: Unfinished | null = null;
+  /** Whether `commit` is running. */
+  #isCommitting = false;
   /** The head of `main.state`, if the next checkpoint may append to that file. */
   #head: StateHead | null = null;
   /** The sum of `mark`, while the pages of a later checkpoint move into `main.db`. */
@@ -71,7 +78,10 @@ export class LiveState implements BaseFile {
   constructor(directory: StateDirectory, found: Recovered) {
     this.#directory = directory;
     if (found.kind === 'unusable') this.problem = found.reason;
-    if (found.kind === 'found') this.#use(found.main, found.state);
+    if (found.kind !== 'found') return;
+    this.#use(found.main, found.state);
+    // A crash may have left pages in the tail.
+    this.tail.use(found.main, found.main.size());
   }
 
   get pageCount(): number {
@@ -116,18 +126,19 @@ export class LiveState implements BaseFile {
     };
   }
 
-  /**
-   * Writes and commits a checkpoint. If the checkpoint replaces the whole of `main.db`,
-   * `onReplaced` is called during the switch, while other threads are blocked from reading the
-   * file.
-   */
-  *commit(change: Change, onReplaced = (): void => {}): Task<void> {
+  /** Writes and commits a checkpoint. `vacate` moves the pages that are in its way. */
+  *commit(change: Change, vacate: VacateTail): Task<void> {
     const kind = this.#chooseKind(change);
-    const target = TARGETS[kind];
-    const file = target === null ? null : this.#directory.create(`${target}.tmp`);
-    const fill = this.#writePages(file, change, kind);
-    const present = kind === 'whole' ? null : this.#appendableFor(change);
-    yield* this.#commit({ kind, file, mark: change.mark, fill, present }, onReplaced);
+    this.#isCommitting = true;
+    try {
+      if (kind !== 'none') yield* vacate(kind === 'whole' ? 'all' : 'other versions');
+      yield* this.#write(change, kind, () => {});
+    } catch (error) {
+      this.tail.distrust();
+      throw error;
+    } finally {
+      this.#isCommitting = false;
+    }
   }
 
   /** Makes the next checkpoint write all of `main.state`, which may be damaged. */
@@ -135,15 +146,32 @@ export class LiveState implements BaseFile {
     this.#head = null;
   }
 
-  /** Like `commit`, for all pages of a snapshot file. If possible, that file becomes `main.db`. */
+  /**
+   * Like `commit`, for all pages of a snapshot file. If possible, that file becomes `main.db`.
+   * `onReplaced` is called during the switch, while other threads are blocked from reading the
+   * file. It must drop all pages of the tail.
+   */
   *install(copy: SnapshotFile, onReplaced: () => void): Task<void> {
     const { mark, pages, sums } = copy;
     // After a crash, only the stamp tells the new `main.db` from the old one.
     const isDistinct = this.#main === null || sums.firstPage.stamp !== this.sums.firstPage.stamp;
     const file = isDistinct ? this.#directory.link(copy.path, 'main.db.tmp') : null;
-    if (file === null) return yield* this.commit({ mark, pages, changed: null }, onReplaced);
+    if (file === null)
+      return yield* this.#write({ mark, pages, changed: null }, 'whole', onReplaced);
     const fill = this.#verify(copy);
     yield* this.#commit({ kind: 'whole', file, mark, fill, present: null }, onReplaced);
+  }
+
+  get #isCheckpointing(): boolean {
+    return this.#isCommitting || this.#unfinished !== null;
+  }
+
+  *#write(change: Change, kind: keyof typeof TARGETS, onReplaced: () => void): Task<void> {
+    const target = TARGETS[kind];
+    const file = target === null ? null : this.#directory.create(`${target}.tmp`);
+    const fill = this.#writePages(file, change, kind);
+    const present = kind === 'whole' ? null : this.#appendableFor(change);
+    yield* this.#commit({ kind, file, mark: change.mark, fill, present }, onReplaced);
   }
 
   /** Reads all pages of a snapshot, which checks them. */
@@ -237,6 +265,7 @@ export class LiveState implements BaseFile {
   #use(main: DiskFile, { mark, sums, head }: StateFileContent): void {
     this.#head = head;
     this.#main = main;
+    this.tail.use(main, 0);
     this.#pages = new StoredPages(main, this.sums);
     this.mark = mark;
     this.#sumOfMark = null;
@@ -250,8 +279,12 @@ export class LiveState implements BaseFile {
     if (changed.length === 0 && pageCount === this.pageCount) return 'none';
     // A WAL checkpoint writes each changed page twice, to the WAL and to main.db. Rewriting the
     // whole file writes every page once, and also reclaims unused space at its end.
-    const unused = Math.floor(this.#main.size() / PAGE_BYTES) - pageCount;
-    return 2 * changed.length + UNUSED_WEIGHT * unused >= pageCount ? 'whole' : 'log';
+    // A WAL checkpoint leaves the pages of the tail where they are, and a rewrite must move them.
+    const { count, isTrimDue } = this.tail;
+    const filePages = isTrimDue ? this.pageCount : Math.floor(this.#main.size() / PAGE_BYTES);
+    const unused = filePages - pageCount;
+    const logCost = 2 * (changed.length - count) + UNUSED_WEIGHT * unused;
+    return logCost >= pageCount + 2 * count ? 'whole' : 'log';
   }
 
   /**
@@ -269,9 +302,13 @@ export class LiveState implements BaseFile {
     const next = { pages, stamp: (this.sums.firstPage.stamp + 1) % 2 ** 32 };
     let sums = new PageSums();
     if (kind === 'log' && main !== null) {
-      sums = yield* writeChanges(writer, next, changed ?? [], { main, sums: this.sums });
+      sums = yield* writeChanges(writer, next, changed ?? [], {
+        main,
+        sums: this.sums,
+        tail: this.tail,
+      });
     } else {
-      yield* writePages(writer, sums, { ...next, pages: this.inOrder(pages) }, 1);
+      yield* writePages(writer, sums, { ...next, pages: this.inOrder(pages) });
     }
     yield* writer.finish();
     return sums;

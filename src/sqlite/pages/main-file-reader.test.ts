@@ -63,6 +63,7 @@ class Leader {
     this.#version = main.mark?.index ?? 0;
     this.versions = new PageVersions({
       base: main.cached,
+      tail: main.tail,
       committed: this.#version,
       spillPath: `${path}/spill`,
       memoryBytes: 2 ** 20,
@@ -138,6 +139,9 @@ test('MainFileReader shows threads a consistent state during checkpoints', async
       // Change enough pages that the checkpoint rewrites all of main.db.
       if (count % 5 === 0)
         leader.write(`UPDATE account SET pad = ${count % 7} || substr(pad, 2) WHERE id <= 600`);
+      // Add more pages than the memory takes, so that the threads read them from the file's tail.
+      if (count % 5 === 2 && count < 10)
+        leader.write(`UPDATE account SET pad = pad || printf('%.*c', 2000, 'b') WHERE id > 600`);
       await leader.save();
     }
   } finally {

@@ -4,9 +4,11 @@ import { type Done, pause, runTask, type Task, TaskMutex } from '../../base/disk
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { type BaseFile, DamagedPage, PAGE_BYTES } from './base-file.ts';
 import { openCopy, writeCopy, type WrittenSnapshotFile } from './copy.ts';
+import type { FileTail } from './file-tail.ts';
 import { hashPages } from './hash-pages.ts';
-import { type Change, LiveState } from './live-state.ts';
+import { type Change, LiveState, type VacateTail } from './live-state.ts';
 import { CachedPages, type PageCache, type SharedPageCache } from './page-cache.ts';
+import { PAGES_MAX } from './page-index.ts';
 import type { PageSums } from './page-sums.ts';
 import { recover } from './recovery.ts';
 import { StateDirectory, type StatePlace } from './state-directory.ts';
@@ -75,6 +77,12 @@ export class MainFile implements BaseFile {
     this.#directory = directory;
     this.#state = state;
     this.#changes = new TaskMutex(directory.clock);
+    // `#change` and the tail remember a failure for the next checkpoint.
+    state.tail.onSyncDue = () =>
+      this.#run(
+        this.#change(() => state.tail.sync()),
+        () => {},
+      );
   }
 
   /**
@@ -131,6 +139,11 @@ export class MainFile implements BaseFile {
   /** The checksums of the pages. Between two turns of the event loop, they match `main.db`. */
   get sums(): PageSums {
     return this.#state.sums;
+  }
+
+  /** Takes new pages that do not fit in memory. */
+  get tail(): FileTail {
+    return this.#state.tail;
   }
 
   /** The checksum of all pages' checksums at `mark`, even during the next checkpoint. */
@@ -211,7 +224,8 @@ export class MainFile implements BaseFile {
       const { mark } = this;
       if (mark === null) return;
       this.#state.distrustStateFile();
-      yield* this.#state.commit({ mark, pages: this, changed: name === 'main.db' ? null : [] });
+      const change = { mark, pages: this, changed: name === 'main.db' ? null : [] };
+      yield* this.#state.commit(change, this.#vacateFor(versions, change));
       yield* this.#finish(versions);
     };
     this.#run(this.#change(rewrite.bind(this)), done);
@@ -268,7 +282,8 @@ export class MainFile implements BaseFile {
       return mark;
     }
     yield* this.#preserve(versions, changed, pages.pageCount);
-    yield* this.#state.commit({ mark, pages, changed });
+    const change = { mark, pages, changed };
+    yield* this.#state.commit(change, this.#vacateFor(versions, change));
     yield* this.#finish(versions);
     return mark;
   }
@@ -308,6 +323,18 @@ export class MainFile implements BaseFile {
       versions.preserve(page);
       if (at % PRESERVED_PER_TURN === PRESERVED_PER_TURN - 1) yield pause(this.#directory.clock);
     }
+  }
+
+  #vacateFor(versions: VersionedPages, { mark, pages }: Change): VacateTail {
+    const { tail } = this;
+    const { clock } = this.#directory;
+    return function* vacate(which) {
+      let count = 0;
+      for (const page of tail.pagesThrough(which === 'all' ? PAGES_MAX : pages.pageCount)) {
+        versions.vacateTail(page, which === 'all' ? 'none' : mark.index);
+        if (++count % PRESERVED_PER_TURN === 0) yield pause(clock);
+      }
+    };
   }
 
   #placeOf(path: string): StatePlace {

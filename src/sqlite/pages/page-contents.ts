@@ -1,7 +1,7 @@
-import { checksum } from '../../base/disk/crc.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
-import { PAGE_BYTES } from './base-file.ts';
+import { type BaseFile, DamagedPage, PAGE_BYTES } from './base-file.ts';
 import { FRAME, type SharedFrames, viewOf } from './frames.ts';
+import { pageChecksum } from './page-checksum.ts';
 import type { PageIndex } from './page-index.ts';
 import { SpillFile } from './spill-file.ts';
 
@@ -16,8 +16,9 @@ export interface SharedContents {
 
 /**
  * Stores the contents of database pages in numbered slots, one page per slot. Each of the first
- * `memorySlots` slots has a frame while it is in use, and the rest are in a temporary file. A byte
- * is addressed by its *position*: the slot number times 4096, plus the offset in the page.
+ * `memorySlots` slots has a frame while it is in use, and each of the rest has room in a
+ * temporary file. That room stays unwritten while the content is in the tail of `main.db`. A
+ * byte is addressed by its *position*: the slot number times 4096, plus the offset in the page.
  */
 export class PageContents {
   readonly memorySlots: number;
@@ -25,8 +26,14 @@ export class PageContents {
   readonly spill: SpillFile;
   readonly #frames: { bytes: Buffer<SharedArrayBuffer> };
   readonly #index: PageIndex;
+  readonly #base: BaseFile;
 
-  constructor({ frames, memorySlots, spillPath }: SharedContents, index: PageIndex) {
+  constructor(
+    { frames, memorySlots, spillPath }: SharedContents,
+    index: PageIndex,
+    base: BaseFile,
+  ) {
+    this.#base = base;
     this.memorySlots = memorySlots;
     this.spill = new SpillFile(spillPath);
     // A posted `Buffer` arrives as a plain array.
@@ -51,16 +58,39 @@ export class PageContents {
     frames.bytes.copy(into, at, start, start + length);
   }
 
-  /** The file is never synced, so only the checksum shows that the disk has lost a write. */
+  /** The files are not synced, so only the checksum shows that the disk has lost a write. */
   #readSpilled(slot: number): Buffer {
+    const page = this.#index.tailPage(slot);
+    if (page !== 0) {
+      const isIntact = this.#readTail(page);
+      // Before its place is overwritten, a page moves to the temporary file.
+      const hasMoved = this.#index.tailPage(slot) === 0;
+      if (!hasMoved && isIntact) return spilledPage;
+      if (!hasMoved) throw changedOnDisk('the end of main.db');
+    }
     this.spill.read((slot - this.memorySlots) * PAGE_BYTES, PAGE_BYTES, spilledPage, 0);
-    if (checksum(spilledPage) === this.#index.sum(slot)) return spilledPage;
-    const text = 'Cannot read a page from its temporary file: its bytes have changed';
-    throw new QuorliteError('disk', `${text}. Check the disk, and restart the node`);
+    if (pageChecksum(spilledPage) === this.#index.sum(slot)) return spilledPage;
+    throw changedOnDisk('its temporary file');
+  }
+
+  #readTail(page: number): boolean {
+    try {
+      this.#base.read(page, spilledPage, 0);
+      return true;
+    } catch (error) {
+      if (error instanceof DamagedPage) return false;
+      throw error;
+    }
   }
 }
 
 /** The error for a late use of pages whose frames may belong to another database by now. */
 export function pagesClosed(): QuorliteError {
   return new QuorliteError('moved', 'Cannot use a page: the database was closed. Try again');
+}
+
+/** The journal has the page too, and a start takes it from there. */
+function changedOnDisk(place: string): QuorliteError {
+  const text = `Cannot read a page from ${place}: its bytes have changed`;
+  return new QuorliteError('disk', `${text}. Check the disk, and restart the node`);
 }

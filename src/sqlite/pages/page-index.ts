@@ -26,8 +26,9 @@ const SLOTS_MAX = 2 ** 25;
  * - double: a database version that is in use and still needs this page content
  * - int32: the slot (storage location) of the page's next older version
  * - int32: the page number
- * - int32: 1 if this page content is also in the database file
- * - int32: the frame that holds the content, or its checksum if that is in the temporary file
+ * - int32: 1 if this page content is also in the database file, plus twice the page number if the
+ *   content is in the tail of that file (`file-tail.ts`)
+ * - int32: the frame that holds the content, or its checksum if that is on the disk
  */
 const RECORD_BYTES = 32;
 const DOUBLES = RECORD_BYTES / 8;
@@ -35,7 +36,7 @@ const INTEGERS = RECORD_BYTES / 4;
 const RETAINING_PIN = 1;
 const OLDER = 4;
 const PAGE = 5;
-const SAVED = 6;
+const STORED = 6;
 const FRAME = 7;
 
 /** The shared buffers of a page index, which can be posted to other threads. */
@@ -97,7 +98,12 @@ export class PageIndex {
     return this.#integers[slot * INTEGERS + FRAME] ?? 0;
   }
 
-  /** The checksum of a slot in the temporary file. */
+  /** The page whose place in the tail of `main.db` has the content of `slot`, or 0. */
+  tailPage(slot: number): number {
+    return Atomics.load(this.#integers, slot * INTEGERS + STORED) >>> 1;
+  }
+
+  /** The checksum of a slot that is not in memory. */
   sum(slot: number): number {
     return this.frame(slot) >>> 0;
   }
@@ -106,6 +112,10 @@ export class PageIndex {
 
   setSum(slot: number, sum: number): void {
     this.setFrame(slot, sum);
+  }
+
+  setTailPage(slot: number, page: number): void {
+    Atomics.store(this.#integers, slot * INTEGERS + STORED, 2 * page + Number(this.isSaved(slot)));
   }
 
   /** Call it after `setPage`. */
@@ -128,11 +138,12 @@ export class PageIndex {
 
   /** Whether the page version in `slot` is also stored in main.db. */
   isSaved(slot: number): boolean {
-    return this.#integers[slot * INTEGERS + SAVED] === 1;
+    return ((this.#integers[slot * INTEGERS + STORED] ?? 0) & 1) === 1;
   }
 
   setSaved(slot: number, saved: boolean): void {
-    this.#integers[slot * INTEGERS + SAVED] = saved ? 1 : 0;
+    const at = slot * INTEGERS + STORED;
+    this.#integers[at] = ((this.#integers[at] ?? 0) & ~1) | Number(saved);
   }
 
   /**

@@ -26,7 +26,7 @@ export class PageReader implements State {
   constructor(share: SharedPages, number: number, base: BaseFile) {
     this.#pin = new ReaderPin(share.control, number);
     const index = new PageIndex(share);
-    this.#contents = new PageContents(share, index);
+    this.#contents = new PageContents(share, index, base);
     const sources = { index, contents: this.#contents, base };
     this.#view = new PageView(sources, this.#pin);
   }

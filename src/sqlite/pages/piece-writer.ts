@@ -66,6 +66,12 @@ export class PieceWriter {
     yield synced(this.#file);
   }
 
+  /** Leaves the next `bytes` of the file as they are. */
+  *skip(bytes: number): Task<void> {
+    if (this.#length > 0) yield* this.flush();
+    this.#position += bytes;
+  }
+
   /** Writes any buffered bytes, and syncs the file. */
   *finish(): Task<void> {
     if (this.#length > 0) yield* this.flush();

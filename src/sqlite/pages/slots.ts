@@ -1,14 +1,17 @@
 /**
  * Allocates slots for page contents (`page-contents.ts`). When the memory slots of this database or
- * the frames of all databases run out, the least recently used pages move to the temporary file, or
- * the `SlotsOwner` evicts them if main.db has the same content.
+ * the frames of all databases run out, the least recently used pages move to the disk, or the
+ * `SlotsOwner` evicts them if main.db has the same content. A new page goes to its place in the
+ * tail of main.db if that is free, and any other page to the temporary file.
  */
 
-import { checksum } from '../../base/disk/crc.ts';
 import { FREE_BYTES } from '../../base/disk/free-space.ts';
 import { assert } from '../../base/pure/assert.ts';
-import { PAGE_BYTES } from './base-file.ts';
+import { hasCode, QuorliteError } from '../../base/pure/errors.ts';
+import { type BaseFile, PAGE_BYTES } from './base-file.ts';
+import type { FileTail } from './file-tail.ts';
 import { FIRST_FRAME, FRAME, type FrameHolder, type PageFrames } from './frames.ts';
+import { pageChecksum } from './page-checksum.ts';
 import { PageContents, pagesClosed, type SharedContents } from './page-contents.ts';
 import type { PageIndex } from './page-index.ts';
 
@@ -27,11 +30,11 @@ const CACHED = 1 / 16;
 /** While free memory is low, pages are evicted once per this many allocations. */
 const TAKES_PER_EVICTION = 16;
 
-/** Pages for adjacent slots of the temporary file are gathered here, and written with one call. */
+/** Pages for adjacent places of a file are gathered here, and written with one call. */
 const gathered = Buffer.allocUnsafeSlow(TAKES_PER_EVICTION * PAGE_BYTES);
 
 /**
- * The temporary file shrinks by at most this many bytes at a time. Truncation blocks the thread,
+ * A file shrinks by at most this many bytes at a time. Truncation blocks the thread,
  * for about half a second per gigabyte.
  */
 const TRIM_BYTES = 67_108_864;
@@ -67,6 +70,10 @@ export interface SlotsOptions {
   /** The most that the memory slots take of the frames. */
   readonly memoryBytes: number;
   readonly spillPath: string;
+  /** Reads `main.db`, with its tail. */
+  readonly base: BaseFile;
+  /** Default: all pages that leave the memory go to the temporary file. */
+  readonly tail?: FileTail;
   /** The free space of the disk with the temporary file. Default: plenty. */
   readonly freeBytes?: () => number;
 }
@@ -78,6 +85,7 @@ export class Slots implements FrameHolder {
   readonly contents: PageContents;
   readonly #index: PageIndex;
   readonly #owner: SlotsOwner;
+  readonly #tail: FileTail | undefined;
   readonly #freeBytes: () => number;
   /** Free slots in memory. The most recently freed is reused first. */
   readonly #freeMemory: number[] = [];
@@ -101,10 +109,11 @@ export class Slots implements FrameHolder {
     const memorySlots = Math.floor(memoryBytes / PAGE_BYTES);
     this.frames = frames;
     this.share = { frames: frames.share, memorySlots, spillPath };
-    this.contents = new PageContents(this.share, index);
+    this.contents = new PageContents(this.share, index, options.base);
     this.contents.spill.remove();
     this.#index = index;
     this.#owner = owner;
+    this.#tail = options.tail;
     this.#freeBytes = freeBytes;
     this.#spillEnd = memorySlots;
     this.#evictionCursor = memorySlots;
@@ -127,7 +136,7 @@ export class Slots implements FrameHolder {
     return this.#freeMemory.length + this.contents.memorySlots - this.#memoryEnd;
   }
 
-  /** Number of pages in the temporary file. */
+  /** Number of pages in the temporary file and in the tail. */
   get spilled(): number {
     return this.#spillEnd - this.contents.memorySlots - this.#freeSpill.length;
   }
@@ -162,17 +171,31 @@ export class Slots implements FrameHolder {
     this.#index.setPage(slot, 0);
     this.#freeFrame(slot);
     if (this.isMemory(slot)) this.#freeMemory.push(slot);
-    else this.#freeSpill.push(slot);
+    else {
+      this.#leaveTail(slot);
+      this.#freeSpill.push(slot);
+    }
     if (this.#freeSpill.length > 0 && this.spilled === 0) {
       this.#freeSpill.length = 0;
       this.#spillEnd = this.contents.memorySlots;
     }
   }
 
-  /** Truncates up to `TRIM_BYTES` of unused space from the temporary file. False if it has none. */
+  /** Truncates up to `TRIM_BYTES` of unused space from each file. False if they have none. */
   trim(): boolean {
     const length = (this.#spillEnd - this.contents.memorySlots) * PAGE_BYTES;
-    return this.contents.spill.trim(length, TRIM_BYTES);
+    const isTailCut = this.#tail?.trim(TRIM_BYTES) === true;
+    return this.contents.spill.trim(length, TRIM_BYTES) || isTailCut;
+  }
+
+  /** Moves the page in that place of the tail to the temporary file, unless its slot is `kept`. */
+  vacateTail(page: number, kept: number): void {
+    const slot = this.#tail?.ownerOf(page) ?? 0;
+    if (slot === 0 || slot === kept) return;
+    const { contents } = this;
+    contents.read(slot * PAGE_BYTES, PAGE_BYTES, gathered, 0);
+    contents.spill.write((slot - contents.memorySlots) * PAGE_BYTES, PAGE_BYTES, gathered, 0);
+    this.#leaveTail(slot);
   }
 
   /**
@@ -227,12 +250,26 @@ export class Slots implements FrameHolder {
     }
   }
 
-  /** Gives back all frames, and removes the temporary file. No reader may still trust a page. */
+  /** Gives back all frames, and the space on the disk. No reader may still trust a page. */
   close(): void {
     this.#isClosed = true;
     this.frames.holders.delete(this);
     for (let slot = FIRST_SLOT; slot < this.#memoryEnd; slot++) this.#freeFrame(slot);
+    for (let slot = this.contents.memorySlots; slot < this.#spillEnd; slot++) this.#leaveTail(slot);
     this.contents.spill.remove();
+    try {
+      this.#tail?.trim(Infinity);
+    } catch (error) {
+      // The disk may be the reason for closing. The next opening cuts the tail.
+      if (!(error instanceof QuorliteError)) throw error;
+    }
+  }
+
+  #leaveTail(slot: number): void {
+    const page = this.#index.tailPage(slot);
+    if (page === 0) return;
+    this.#index.setTailPage(slot, 0);
+    this.#tail?.release(page, slot);
   }
 
   #freeFrame(slot: number): void {
@@ -281,27 +318,73 @@ export class Slots implements FrameHolder {
 
   #spillAll(victims: readonly number[]): void {
     // Pages are mostly read back in ascending order.
-    const rest = [...victims].sort((a, b) => this.pageIn(a) - this.pageIn(b));
+    const sorted = [...victims].sort((a, b) => this.pageIn(a) - this.pageIn(b));
+    const rest = this.#tail === undefined ? sorted : this.#spillNewPages(this.#tail, sorted);
     while (rest.length > 0)
       this.#spill(rest.splice(0, this.#freeSpill.length > 0 ? 1 : TAKES_PER_EVICTION));
     this.#owner.reclaim();
+  }
+
+  /** Moves the pages that it takes to the tail. Returns the other slots of `sorted`. */
+  #spillNewPages(tail: FileTail, sorted: readonly number[]): number[] {
+    const rest: number[] = [];
+    let run: number[] = [];
+    let nextPage = 0;
+    const endRun = (): void => {
+      if (run.length > 0 && !this.#spillRun(tail, run)) rest.push(...run);
+      run = [];
+    };
+    for (const slot of sorted) {
+      const page = this.pageIn(slot);
+      if (page !== nextPage || run.length === TAKES_PER_EVICTION) endRun();
+      if (tail.accepts(page)) run.push(slot);
+      else rest.push(slot);
+      nextPage = run.length > 0 ? page + 1 : 0;
+    }
+    endRun();
+    return rest;
+  }
+
+  /** Moves adjacent pages to the tail. On a full disk, only the temporary file may have gaps. */
+  #spillRun(tail: FileTail, slots: readonly number[]): boolean {
+    const firstPage = this.pageIn(Number(slots[0]));
+    try {
+      tail.write(firstPage, this.#gather(slots));
+    } catch (error) {
+      if (hasCode(error, 'disk-full')) return false;
+      throw error;
+    }
+    slots.forEach((from, at) => {
+      const page = firstPage + at;
+      const to = this.#freeSpill.pop() ?? this.#spillEnd++;
+      this.#index.setPage(to, page);
+      this.#index.setSum(to, tail.own(page, to));
+      this.#index.setTailPage(to, page);
+      this.#owner.onSpilled({ from, to });
+    });
+    return true;
   }
 
   /** Moves one page into a gap of the temporary file, or else several to its end. */
   #spill(slots: readonly number[]): void {
     const { contents } = this;
     const first = this.#freeSpill.at(-1) ?? this.#spillEnd;
-    slots.forEach((slot, at) =>
-      contents.read(slot * PAGE_BYTES, PAGE_BYTES, gathered, at * PAGE_BYTES),
-    );
-    const position = (first - contents.memorySlots) * PAGE_BYTES;
-    contents.spill.write(position, slots.length * PAGE_BYTES, gathered, 0);
+    const bytes = this.#gather(slots);
+    contents.spill.write((first - contents.memorySlots) * PAGE_BYTES, bytes.length, bytes, 0);
     if (this.#freeSpill.pop() === undefined) this.#spillEnd += slots.length;
     slots.forEach((from, at) => {
       this.#index.setPage(first + at, this.pageIn(from));
-      const content = gathered.subarray(at * PAGE_BYTES, (at + 1) * PAGE_BYTES);
-      this.#index.setSum(first + at, checksum(content));
+      const content = bytes.subarray(at * PAGE_BYTES, (at + 1) * PAGE_BYTES);
+      this.#index.setSum(first + at, pageChecksum(content));
       this.#owner.onSpilled({ from, to: first + at });
     });
+  }
+
+  /** Returns the contents of `slots`, which are valid until the next call. */
+  #gather(slots: readonly number[]): Buffer {
+    slots.forEach((slot, at) =>
+      this.contents.read(slot * PAGE_BYTES, PAGE_BYTES, gathered, at * PAGE_BYTES),
+    );
+    return gathered.subarray(0, slots.length * PAGE_BYTES);
   }
 }

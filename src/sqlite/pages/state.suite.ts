@@ -134,6 +134,10 @@ export class RecordedVersions implements VersionedPages {
     this.preserved.add(page);
   }
 
+  vacateTail(page: number): void {
+    assert.fail(`Page ${page} was never in the tail`);
+  }
+
   checkpointed(version: number): void {
     this.onMain = version;
     this.preserved.clear();

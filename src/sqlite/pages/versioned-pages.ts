@@ -22,6 +22,8 @@ export interface VersionedPages {
   isPinnedBefore(version: number): boolean;
   /** Call before overwriting `page` in `main.db`. Keeps its old content if readers need it. */
   preserve(page: number): void;
+  /** Frees the place of `page` in the tail of `main.db`, unless it has the page as of `kept`. */
+  vacateTail(page: number, kept: number | 'none'): void;
   /** Reports that `main.db` now contains every page as of `version`. */
   checkpointed(version: number): void;
   /** Discards all versions. Call it after a snapshot has replaced `main.db`. */

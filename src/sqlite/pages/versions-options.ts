@@ -1,10 +1,13 @@
 import type { BaseFile } from './base-file.ts';
+import type { FileTail } from './file-tail.ts';
 import type { PageFrames } from './frames.ts';
 
 /** Options of `PageVersions`. */
 export interface PageVersionsOptions {
   /** The database file, `main.db`, as of the last checkpoint. */
   readonly base: BaseFile;
+  /** The tail of that file. Default: new pages go to the temporary file too. */
+  readonly tail?: FileTail;
   /** The Raft index of the last log entry that `base` includes. */
   readonly committed: number;
   /** Temporary file for pages that do not fit in memory. An existing file is removed. */

@@ -361,6 +361,11 @@ export class PageVersions {
     this.#pruner.prune(page);
   }
 
+  /** See `VersionedPages.vacateTail`. */
+  vacateTail(page: number, kept: number | 'none'): void {
+    this.#slots.vacateTail(page, kept === 'none' ? 0 : this.#index.find(page, kept));
+  }
+
   /**
    * Called when a checkpoint has written all changes up to `version` to `main.db`. The written
    * pages may then be evicted from memory.
