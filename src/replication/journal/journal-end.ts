@@ -159,6 +159,7 @@ export class JournalEnd {
     this.#ledger.setEnd(this.#active.seq, this.#lastSeq);
     const needed = SEGMENT_HEADER_BYTES + writer.finishedBytes + bytes;
     const next = this.#spares.take(needed);
+    this.#spares.grow(this.#active.bytes);
     this.#active.file.close();
     this.#active = next;
     this.#tail = SEGMENT_HEADER_BYTES;

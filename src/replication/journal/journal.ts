@@ -299,7 +299,6 @@ export class Journal {
   }
 
   #onNewSegment(): void {
-    this.#spares.grow();
     this.#collect = true;
     this.#metaStale = true;
   }

@@ -47,13 +47,26 @@ test('an almost empty journal stays small over many starts', () => {
   }
 });
 
-test('segments have their full size once the journal has filled one, also after a start', () => {
+test('segments grow once the journal has filled one, also after a start', () => {
   const clock = new TestClock();
   const disk = testDisk(clock);
   run(disk, clock, [600_000, 600_000]);
   assert.deepEqual(sizesOf(disk), [1, 1, 1, 3]);
   assert.equal(run(disk, clock, []).groups.get(1)?.entries.length, 2);
   assert.deepEqual(sizesOf(disk), [1, 1, 1, 3, 3]);
+});
+
+test('segments grow with what the journal has written, so the spares stay a part of it', () => {
+  const clock = new TestClock();
+  const disk = testDisk(clock);
+  const { journal } = openTestJournal(disk, clock, { segmentBytes: 8 * MEBIBYTE, spares: 2 });
+  const spareSizes = Array.from({ length: 60 }, (_, at) => {
+    journal.append(1, writeOf({ entries: entriesFrom(at + 1, 1, 1, 900_000) }), () => {});
+    journal.flush();
+    clock.drain();
+    return journal.status().spareBytes / MEBIBYTE;
+  });
+  assert.deepEqual([spareSizes[4], spareSizes[20], spareSizes[59]], [8, 8, 16]);
 });
 
 test('segments have their full size from the start on a disk with little space', () => {

@@ -3,6 +3,7 @@ import { isOutOfFiles } from '../../base/disk/out-of-files.ts';
 import { must } from '../../base/pure/assert.ts';
 import type { Clock, Timer } from '../../base/pure/clock.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { roundUp } from './frame.ts';
 import {
   createSegment,
   encodeSegmentHeader,
@@ -24,6 +25,9 @@ export const SMALL_SEGMENT_BYTES = 1_048_576;
 
 /** The size otherwise, until the journal has filled a segment. Each start writes one. */
 export const STARTING_SEGMENT_BYTES = 4_194_304;
+
+/** Afterwards, a new segment has this part of what the journal has filled since its start. */
+const GROWTH_SHARE = 1 / 8;
 
 /** With less free space, the disk may soon be full, so the spares have their full size. */
 const AMPLE_BYTES = 1024 * 1024 * 1024;
@@ -70,7 +74,8 @@ export class Spares {
   #making: Making | null = null;
   #nextSeq: number;
   #attempts = 0;
-  #isSmall = true;
+  /** The size of the segments that have become full since the start. */
+  #filledBytes = 0;
   #low = false;
   #retry: Timer | null = null;
   #stopped = false;
@@ -102,9 +107,9 @@ export class Spares {
     this.#identity = identity;
   }
 
-  /** Gives all further segments their full size. */
-  grow(): void {
-    this.#isSmall = false;
+  /** Notes that a segment of this size is full. Further ones grow toward their full size. */
+  grow(filledBytes: number): void {
+    this.#filledBytes += filledBytes;
   }
 
   /** Adds an empty segment found at startup to the pool. Add segments in ascending order. */
@@ -291,8 +296,9 @@ export class Spares {
 
   #segmentBytes(): number {
     const { disk, directory, segmentBytes, startingBytes } = this.#options;
-    if (!this.#isSmall || segmentBytes <= startingBytes) return segmentBytes;
-    return disk.freeBytes(directory) < AMPLE_BYTES ? segmentBytes : startingBytes;
+    const grownBytes = roundUp(GROWTH_SHARE * this.#filledBytes, STARTING_SEGMENT_BYTES);
+    const bytes = Math.max(startingBytes, grownBytes);
+    return bytes >= segmentBytes || disk.freeBytes(directory) < AMPLE_BYTES ? segmentBytes : bytes;
   }
 
   #plan(seq: number, bytes: number, createdAt: number): SegmentPlan {
