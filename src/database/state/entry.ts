@@ -123,6 +123,8 @@ export interface EntryHeader {
 export interface PackedBody {
   readonly compression: number;
   readonly bytes: Uint8Array;
+  /** What `bytes` were made of, if that is still in memory. */
+  readonly unpacked?: Uint8Array;
 }
 
 /** A decoded entry: its header and its uncompressed body. */
@@ -151,7 +153,9 @@ function packIf(isWorthTrying: boolean, body: Uint8Array): PackedBody {
 }
 
 /** Reverses `packBody`. Returns null if malformed, and 'newer' if the compression is unknown. */
-export function unpackBody({ compression, bytes }: PackedBody): Uint8Array | 'newer' | null {
+export function unpackBody(body: PackedBody): Uint8Array | 'newer' | null {
+  const { compression, bytes, unpacked } = body;
+  if (unpacked !== undefined) return unpacked;
   if (compression === COMPRESSION.none) return bytes;
   if (compression !== COMPRESSION.zstd) return 'newer';
   try {

@@ -12,11 +12,16 @@ const THOROUGH_FROM_BYTES = 2_097_152;
 export class PackedBodies {
   readonly all: PackedBody[] = [];
   readonly #freeBytes: () => number;
+  readonly #keepsUnpacked: boolean;
   #bytes = 0;
   #diskBytes = 0;
 
-  /** `freeBytes` returns the free disk space. A small write never asks for it. */
-  constructor(freeBytes: () => number) {
+  /**
+   * `freeBytes` returns the free disk space. A small write never asks for it. `keepsUnpacked` spares
+   * the leader the decompression. It suits a write whose bodies enter the log as they are made.
+   */
+  constructor(freeBytes: () => number, { keepsUnpacked = false } = {}) {
+    this.#keepsUnpacked = keepsUnpacked;
     this.#freeBytes = freeBytes;
   }
 
@@ -38,7 +43,7 @@ export class PackedBodies {
     }
     // Free the uncompressed buffer now. The garbage collector does not know how large it is, so it
     // might keep it for a long time.
-    if (packed.bytes !== body) body.buffer.transfer(0);
+    if (packed.bytes !== body && !this.#keepsUnpacked) body.buffer.transfer(0);
     this.#bytes += packed.bytes.length;
     // Every node holds the entries in memory until it has applied them.
     const bytesMax = memoryShare('logOfRequest');
@@ -46,7 +51,7 @@ export class PackedBodies {
       const text = `the request would create more than ${bytesMax} bytes of log entries`;
       throw new QuorliteError('too-large', `${text}; split it into smaller requests`);
     }
-    this.all.push(packed);
+    this.all.push(this.#keepsUnpacked ? { ...packed, unpacked: body } : packed);
   }
 
   /** Removes all bodies but the last, and returns them. The limits count only later ones. */
