@@ -5,6 +5,7 @@ import type { Cluster } from './cluster.ts';
 import { Connection } from './connection.ts';
 import { Ledger } from './ledger.ts';
 import { Limits } from './limits.ts';
+import { Bulk } from './memory/bulk.ts';
 import { Migrations } from './migrations.ts';
 import { Names } from './names.ts';
 import { Past } from './past.ts';
@@ -56,6 +57,7 @@ function usualClients(cluster: Cluster, states: States): ClientsByKind {
     users: () => new UserChanges(cluster),
     past: () => new Past(cluster, states),
     replicas: () => new ClientReplicas(cluster, states),
+    bulk: () => (cluster.world.plan.clients?.includes('bulk') === true ? new Bulk(cluster) : []),
     // Each of their reads writes a log entry, so they work only in a story that names them.
     temporary: () =>
       cluster.world.plan.clients?.includes('temporary') === true

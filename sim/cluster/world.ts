@@ -61,6 +61,7 @@ export type Invariant =
   | 'survival'
   | 'witness'
   | 'memory'
+  | 'bulk'
   | 'undo'
   | 'users'
   | 'proxy'

@@ -3,6 +3,7 @@
 import type { Bug } from '../bug.ts';
 
 const story = 'memory/limits';
+const TAIL_TEST = 'src/sqlite/pages/file-tail.test.ts';
 
 /** The bugs by name. */
 export const MEMORY_BUGS: Readonly<Record<string, Bug>> = {
@@ -31,11 +32,11 @@ export const MEMORY_BUGS: Readonly<Record<string, Bug>> = {
     edits: [['replication/journal/open-journal.ts', 'start + movedOffsetOf(old)', 'old.offset']],
   },
   'memory: a checkpoint takes over any version that it finds in the tail': {
-    story: 'memory/mixed',
+    story: 'memory/bulk',
     edits: [['sqlite/pages/slots.ts', 'slot === 0 || slot === kept', 'slot === 0 || kept !== 0']],
   },
   'memory: main.db is replaced with the pages in its tail': {
-    story: 'memory/mixed',
+    story: TAIL_TEST,
     edits: [
       [
         'sqlite/pages/live-state.ts',
@@ -45,10 +46,14 @@ export const MEMORY_BUGS: Readonly<Record<string, Bug>> = {
     ],
   },
   'memory: the tail is written and cut during a checkpoint': {
-    story: 'memory/mixed',
+    story: TAIL_TEST,
     edits: [
       ['sqlite/pages/live-state.ts', 'this.#isCommitting || this.#unfinished !== null', 'false'],
     ],
+  },
+  'memory: a checkpoint does not sync the tail': {
+    story: TAIL_TEST,
+    edits: [['sqlite/pages/checkpoint.ts', 'yield* end.finish();', 'yield* end.flush();']],
   },
   'memory: no database gives up pages for another': {
     story,

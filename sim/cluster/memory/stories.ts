@@ -23,6 +23,8 @@ const SMALL = { logs: 98_304, pages: 98_304 };
 /** Long enough for a database to fall asleep. */
 const SLEEP_MS = 8000;
 
+const BULK_FAULTS = ['power', 'power', 'blackout', 'kill', 'transfer'] as const;
+
 const FILL = 'CREATE TABLE t AS SELECT randomblob(40000) AS value';
 
 /** The stories of little memory. */
@@ -40,6 +42,14 @@ export const MEMORY_STORIES: readonly Story[] = [
     sleepAfterMs: 2000,
     memory: SMALL,
   }),
+  variant({ plan: drawQuiet, script: tellWork }, 'memory/bulk', TINY, (draw) => ({
+    clients: ['bulk'],
+    workMs: 3000,
+    thinkMs: 100,
+    compactBytes: draw.pick([4096, 16_384]),
+    trailingBytes: 512,
+    faults: drawFaults(draw, BULK_FAULTS, { count: 6, untilMs: 3000, longestMs: 300 }),
+  })),
   { ...variant(named(CLIENT_STORIES, 'mixed'), 'memory/mixed', TINY), weight: 25 },
   { ...variant(named(VOLUME_STORIES, 'volume/large'), 'memory/volume', TINY), weight: 10 },
   variant(named(SURVIVAL_STORIES, 'survival/restarts'), 'memory/witness', TINY),

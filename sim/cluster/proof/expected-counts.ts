@@ -45,6 +45,7 @@ export const EXPECTED_COUNTS: readonly ExpectedCounts[] = [
     stories: 'manage,manage/backups,manage/races,manage/guards,manage/copied-files,manage/witness',
     some: ['fault ', 'guards met', 'restores side by side'],
   },
+  { stories: 'memory/bulk', some: ['bulk change done', 'bulk read done', 'fault power'] },
   {
     stories: 'objects/',
     some: ['archive objects repaired', 'archive lies judged', 'archives left alone'],

@@ -101,6 +101,27 @@ test('a checkpoint writes only those new pages that are still in memory', (t) =>
   follower.checkStored(IMAGE.filled);
 });
 
+test('a power failure at any step of a checkpoint leaves the old state or the new one', () => {
+  for (let calls = 0, isOver = false; !isOver; calls++) {
+    const follower = new Follower();
+    const { disk } = follower;
+    follower.commit(IMAGE.filled);
+    const end = disk.calls + calls;
+    disk.fault = ({ number }) => (number >= end ? 'killed' : null);
+    follower.main.checkpoint(follower.versions, factsOf(1), ({ error }) => {
+      isOver = error === null;
+    });
+    clock.drain();
+    disk.fault = null;
+    // The names survive, so the checkpoint counts as soon as it has renamed its file.
+    disk.crash(({ kind }) => kind === 'sector');
+    const main = openState(disk);
+    assert.equal(main.problem, null);
+    const image = main.pageCount > pagesOf(IMAGE.empty).length ? IMAGE.filled : IMAGE.empty;
+    checkImage(image, (page, into) => main.read(page, into, 0));
+  }
+});
+
 test('a checkpoint moves an older version out of its way', () => {
   const follower = new Follower();
   const older = follower.commit(IMAGE.filled);
@@ -137,15 +158,16 @@ test('a page that leaves the memory during a checkpoint does not disturb it', ()
   for (let steps = 0; steps < 40; steps += 2) {
     const follower = new Follower();
     follower.commit(IMAGE.filled);
+    // The next version then lies in the temporary file, and its places become free.
+    follower.commit(IMAGE.changed);
     const outcomes: Outcome<StateMark>[] = [];
     follower.main.checkpoint(follower.versions, factsOf(1), (one) => void outcomes.push(one));
     for (let step = 0; step < steps; step++) clock.step();
-    follower.commit(IMAGE.changed);
     const newest = follower.commit(IMAGE.changedAgain);
     clock.drain();
     assert.equal(outcomes[0]?.error, null);
     follower.checkVersion(newest, IMAGE.changedAgain);
-    follower.checkStored(IMAGE.filled);
+    follower.checkStored(IMAGE.changed);
   }
 });
 

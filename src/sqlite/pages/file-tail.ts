@@ -131,7 +131,7 @@ export class FileTail {
     if (this.#count > 0) this.#isTrusted = false;
   }
 
-  /** Keeps the checkpoint's sync short. No checkpoint may run, or this sync could hide its error. */
+  /** Keeps the checkpoint's sync short. During a checkpoint, it could hide an error from that. */
   *sync(): Task<void> {
     this.#unsyncedBytes = 0;
     try {
