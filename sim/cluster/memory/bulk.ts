@@ -112,8 +112,8 @@ export class Bulk implements Workload {
     const fill = `UPDATE bulk SET noise = randomblob(200), value = ${VALUE} WHERE ${newest}`;
     if (this.#draw.percent(40)) return [`UPDATE bulk SET tag = ${tag} WHERE ${newest}`, fill];
     this.#rows += count;
-    const numbers = `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT ${count})`;
-    return [`${numbers} INSERT INTO bulk (tag, value) SELECT ${tag}, zeroblob(3300) FROM n`, fill];
+    const rows = `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT ${count})`;
+    return [`${rows} INSERT INTO bulk (tag, value) SELECT ${tag}, zeroblob(3300) FROM n`, fill];
   }
 
   /** The transaction keeps old versions of pages through later commits and checkpoints. */

@@ -8,6 +8,12 @@ const RESERVED_BYTES = 16_777_216;
 /** From this size on, a write saves space wherever it can, to stay within its limits. */
 const THOROUGH_FROM_BYTES = 2_097_152;
 
+interface BodiesOptions {
+  readonly keepsUnpacked: boolean;
+}
+
+const PACKED_ONLY: BodiesOptions = { keepsUnpacked: false };
+
 /** The compressed page changes of one long write, each for one log entry. */
 export class PackedBodies {
   readonly all: PackedBody[] = [];
@@ -17,10 +23,10 @@ export class PackedBodies {
   #diskBytes = 0;
 
   /**
-   * `freeBytes` returns the free disk space. A small write never asks for it. `keepsUnpacked` spares
+   * `freeBytes` returns the free disk space. A small write never asks for it. `keepsUnpacked` saves
    * the leader the decompression. It suits a write whose bodies enter the log as they are made.
    */
-  constructor(freeBytes: () => number, { keepsUnpacked = false } = {}) {
+  constructor(freeBytes: () => number, { keepsUnpacked }: BodiesOptions = PACKED_ONLY) {
     this.#keepsUnpacked = keepsUnpacked;
     this.#freeBytes = freeBytes;
   }
