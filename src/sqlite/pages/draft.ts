@@ -91,7 +91,8 @@ export class Draft {
   edit(page: number, isNew: boolean): number {
     const start = this.#slots.offsetOf(this.#slotFor(page));
     const { bytes } = this.#slots;
-    if (isNew) bytes.fill(0, start, start + PAGE_BYTES);
+    // `fill` is several times slower in shared memory.
+    if (isNew) bytes.copy(bytes, start, FRAME.zeros * PAGE_BYTES, (FRAME.zeros + 1) * PAGE_BYTES);
     else this.#base.read((page - 1) * PAGE_BYTES, PAGE_BYTES, bytes, start);
     return start;
   }
