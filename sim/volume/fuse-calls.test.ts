@@ -321,11 +321,29 @@ test('the secret name of a long WAL is found once, and its next open drops the c
   const flagsOfOpen = async () => (await mount.call('open', ino, 2, 0)).body.readUInt32LE(8);
   assert.equal(mount.cache.onStaging(ino), null);
   await mount.call('fallocate', ino, handle, 0n, 2n ** 24n, 0, 0);
-  const name = String(mount.cache.onStaging(ino));
+  const name = String(mount.cache.onStaging(ino)?.name);
   assert.equal(await flagsOfOpen(), KEEP_CACHE);
   assert.equal(await mount.inoOf(name), ino);
   assert.deepEqual([await flagsOfOpen(), await flagsOfOpen()], [0, KEEP_CACHE]);
   assert.equal((await mount.call('lookup', ROOT, name)).errno, constants.errno.ENOENT);
+});
+
+test('a WAL that begins anew is reloaded once, and again when it has doubled', async () => {
+  const mount = new Mount();
+  await mount.createDatabase('a.db');
+  const wal = await mount.create('a.db-wal');
+  const jobAt = async ({ ino, handle }: typeof wal, mebibytes: number) => {
+    await mount.call('fallocate', ino, handle, 0n, BigInt(mebibytes * 2 ** 20), 0, 0);
+    return mount.cache.onStartWritten(ino);
+  };
+  assert.equal(await jobAt(wal, 1 / 4), null);
+  const job = await jobAt(wal, 1);
+  assert.equal(job?.kind, 'reload');
+  assert.equal(await mount.inoOf(job.name), wal.ino);
+  assert.equal(await jobAt(wal, 1.5), null);
+  assert.deepEqual(await jobAt(wal, 2), job);
+  assert.equal(await jobAt(wal, 33), null);
+  assert.equal(await jobAt(await mount.create('other'), 1), null);
 });
 
 test('forget has no reply, and an unknown call is refused', async () => {

@@ -34,7 +34,7 @@ const TURNS_AT = 15;
 const APPLICATION = `import '${machines.APPLICATION}';
   import { serveTurns } from '${import.meta.resolve('../volume/turn-writer.ts')}';
   const port = ${address(TURNS_AT).split(':')[1]};
-  serveTurns({ folder: 'data', port, syncs: true, isBusy: false });`;
+  serveTurns({ folder: 'data', port, syncs: true, isBusy: false, allowsEarlyLines: true });`;
 
 test(`a volume of ${PREVIOUS.version} is upgraded one node at a time, under load`, async () => {
   const old = await checkout(PREVIOUS.commit);

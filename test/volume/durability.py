@@ -1,6 +1,6 @@
 """Usage: durability.py NODE_URL VOLUME ACTION, in the folder of a volume with --durability fsync."""
 
-import ctypes, http.client, json, mmap, os, sqlite3, sys, urllib.parse
+import ctypes, http.client, json, mmap, os, sqlite3, sys, time, urllib.parse
 
 url, volume, action = sys.argv[1:]
 libc = ctypes.CDLL(None)
@@ -12,9 +12,14 @@ def get(path):
     return json.load(node.getresponse())
 
 
-def waits(*kinds):
+def mount():
     [status] = [one for one in get('/volumes')['volumes'] if one['volume'] == volume]
-    return sum(status['mount']['waiting'].get(kind, {'waits': 0})['waits'] for kind in kinds)
+    return status['mount']
+
+
+def waits(*kinds):
+    waiting = mount()['waiting']
+    return sum(waiting.get(kind, {'waits': 0})['waits'] for kind in kinds)
 
 
 def database(name, journal, synchronous):
@@ -93,4 +98,30 @@ def changes():
     os._exit(0)
 
 
-{'syncs': syncs, 'changes': changes}[action]()
+def frames():
+    """Prints the fewest requests that a frame takes, in a WAL that is used several times."""
+    db = database('frames', 'WAL', 'NORMAL')
+    db.execute('PRAGMA wal_autocheckpoint = 300')
+    # The mount reports its counts at intervals.
+    while 'commit' not in mount()['calls']:
+        time.sleep(0.05)
+
+    def requests_after(commits):
+        known = mount()['calls']['commit']
+        for _ in range(commits):
+            db.execute('UPDATE t SET v = v + 1')
+        while (calls := mount()['calls'])['commit'] < known + commits - 10:
+            time.sleep(0.05)
+        return calls['commit'], calls['commit'] + calls['write']
+
+    before = requests_after(600)
+    for _ in range(20):
+        after = requests_after(300)
+        each = round((after[1] - before[1]) / (after[0] - before[0]))
+        if each == 2:
+            break
+        before = after
+    print(each)
+
+
+{'syncs': syncs, 'changes': changes, 'frames': frames}[action]()

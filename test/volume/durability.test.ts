@@ -41,6 +41,9 @@ test('each sync that the kernel passes on waits for all earlier commits', async 
   );
   assert.match(await order(machines, 'list'), /^data .* fsync/m);
   assert.match(await order(machines, 'status'), /^Durability: +fsync$/m);
+  await step('the kernel divides no write to a WAL that is used again', async () =>
+    assert.equal(await python(machines, 'data', 'frames'), '2'),
+  );
 });
 
 test('run follows the stored durability, unless it has the option', async () => {

@@ -28,6 +28,8 @@ export interface TurnOptions {
   readonly syncs: boolean;
   /** Whether it also takes steps between requests, so that a kill meets steps on their way. */
   readonly isBusy: boolean;
+  /** Whether an append may survive without the commits just before it, as in release 0.8. */
+  readonly allowsEarlyLines: boolean;
 }
 
 /** The names of the databases, whose files end in `.db`. */
@@ -43,9 +45,10 @@ const SCHEMA = `PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL;
 const INSERT = 'INSERT INTO step VALUES (?, ?, random(), randomblob(abs(random() % 1500)))';
 
 /** Starts the application. */
-export function serveTurns({ folder, port, syncs, isBusy }: TurnOptions): void {
+export function serveTurns(options: TurnOptions): void {
+  const { folder, port, syncs, isBusy } = options;
   const files = new TurnFiles(folder);
-  const failure = failureOf(() => files.resume());
+  const failure = failureOf(() => files.resume(options));
   const work = (isAnswered: boolean): TurnStep => {
     for (let left = randomInt(3 * TURNS); left > 0; left--) files.step();
     let last = files.step();
@@ -83,14 +86,13 @@ class TurnFiles {
   }
 
   /** Reads the steps of earlier instances. Throws unless they are a beginning of all taken. */
-  resume(): void {
+  resume({ allowsEarlyLines }: TurnOptions): void {
     const kept = [...this.#databases.flatMap(stepsIn), ...this.#replacedSteps()];
     const count = kept.reduce((most, { number }) => Math.max(most, number + 1), 0);
     const lines = fs.readFileSync(this.#logPath, 'utf8').split('\n');
     assert.equal(lines.pop(), '', 'The last line of the log is torn');
     const logged = lines.map((line) => JSON.parse(line) as TurnStep);
-    // An append may survive without the commits just before it.
-    const timely = logged.filter(({ number }) => number <= count);
+    const timely = allowsEarlyLines ? logged.filter(({ number }) => number <= count) : logged;
     this.#adopt([...kept, ...timely]);
     fs.ftruncateSync(this.#log, Buffer.byteLength(timely.map(lineOf).join('')));
   }

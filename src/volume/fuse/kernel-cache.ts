@@ -6,6 +6,8 @@
  *   the cache.
  * - No such write fills a page, so the kernel has each page of a new WAL, but none as valid. A
  *   checkpoint would read them one by one. Once they are dropped, the kernel reads ahead.
+ * - A write to valid pages is not divided. So a WAL that SQLite begins to use again is dropped and
+ *   read once. A frame then takes two requests instead of three.
  *
  * A drop waits for the lock of each page, which a waiting call may hold. A thread of the mount that
  * waited so would keep /dev/fuse open after a kill, and that call would never fail. So another
@@ -26,8 +28,20 @@ import { type FuseRequest, OPENED } from './messages.ts';
 /** Reading a shorter WAL page by page costs less than starting a process. */
 const DROPPED_BYTES_MIN = 6_291_456;
 
+/** A shorter WAL is seldom used again. The checkpoint of a longer one has read most of it. */
+const RELOADED_BYTES = { min: 524_288, max: 33_554_432 };
+
 /** The second lookup fails. The kernel then forgets the name, which would keep a deleted WAL. */
-const DROP_SCRIPT = 'true < "$FILE"; [ -e "$FILE" ]';
+const SCRIPTS: Readonly<Record<CacheJob['kind'], string>> = {
+  drop: 'true < "$FILE"; [ -e "$FILE" ]',
+  reload: 'cat < "$FILE"; [ -e "$FILE" ]',
+};
+
+/** What `startCacheJob` does with the WAL that has the secret `name`. Both kinds drop its pages. */
+export interface CacheJob {
+  readonly kind: 'drop' | 'reload';
+  readonly name: string;
+}
 
 /** The kernel's cache of one volume. */
 export class KernelCache {
@@ -35,6 +49,8 @@ export class KernelCache {
   readonly #name = `.quorlite-${randomUUID()}`;
   /** All handles of such a file bypass the cache, so that none of them reads stale pages. */
   readonly #uncached = new WeakSet<Inode>();
+  /** The size of each WAL at its last reload. */
+  readonly #reloadedBytes = new WeakMap<Inode, number>();
   #drop:
     | { readonly kind: 'none' }
     | { readonly kind: 'wanted'; readonly ino: InodeNumber }
@@ -65,13 +81,19 @@ export class KernelCache {
     return 0;
   }
 
-  /** A call on a file stages a commit. Returns the name for `dropPages`, if that is worthwhile. */
-  onStaging(ino: InodeNumber): string | null {
-    const { home, size, slot } = this.#volume.attributes(ino);
-    const isWal = home === 'scratch' && slot !== null && companionOf(slot.name)?.role === 'wal';
-    if (!isWal || size < DROPPED_BYTES_MIN) return null;
-    this.#drop = { kind: 'wanted', ino };
-    return this.#name;
+  /** A call on a file stages a commit. Returns a job, if that is worthwhile. */
+  onStaging(ino: InodeNumber): CacheJob | null {
+    const inode = this.#volume.attributes(ino);
+    return isWal(inode) && inode.size >= DROPPED_BYTES_MIN ? this.#begin('drop', inode) : null;
+  }
+
+  /** A program has written to the start of a file. Returns a job, if that is worthwhile. */
+  onStartWritten(ino: InodeNumber): CacheJob | null {
+    const inode = this.#volume.attributes(ino);
+    const bytesMin = Math.max(RELOADED_BYTES.min, 2 * (this.#reloadedBytes.get(inode) ?? 0));
+    if (inode.size < bytesMin || inode.size > RELOADED_BYTES.max || !isWal(inode)) return null;
+    this.#reloadedBytes.set(inode, inode.size);
+    return this.#begin('reload', inode);
   }
 
   /** Whether a lookup is of the secret name. */
@@ -87,11 +109,20 @@ export class KernelCache {
     this.#drop = { kind: 'found', ino: drop.ino, thread };
     return this.#volume.lookUpNumber(drop.ino);
   }
+
+  #begin(kind: CacheJob['kind'], { ino }: Inode): CacheJob {
+    this.#drop = { kind: 'wanted', ino };
+    return { kind, name: this.#name };
+  }
 }
 
-/** Starts the process that opens a WAL by its secret name. A failure only costs time. */
-export function dropPages(path: string): void {
+/** Starts the process that opens a WAL in the mount at `root`. A failure only costs time. */
+export function startCacheJob({ kind, name }: CacheJob, root: string): void {
   // Other users can read the arguments of a process, but not its environment.
-  const env = { ...SYSTEM_ENVIRONMENT, FILE: path };
-  spawn('/bin/sh', ['-c', DROP_SCRIPT], { stdio: 'ignore', env }).on('error', () => {});
+  const env = { ...SYSTEM_ENVIRONMENT, FILE: `${root}/${name}` };
+  spawn('/bin/sh', ['-c', SCRIPTS[kind]], { stdio: 'ignore', env }).on('error', () => {});
+}
+
+function isWal({ home, slot }: Inode): boolean {
+  return home === 'scratch' && slot !== null && companionOf(slot.name)?.role === 'wal';
 }

@@ -8,7 +8,8 @@ import { TURN_DATABASES, type TurnStep } from '../../volume/turn-writer.ts';
 import { type Application, HttpApi, PORT } from './application.ts';
 
 const MAIN = `import { serveTurns } from '${import.meta.resolve('../../volume/turn-writer.ts')}';
-  serveTurns({ folder: 'data', port: ${PORT}, syncs: process.argv[2] === 'sync', isBusy: true });`;
+  const syncs = process.argv[2] === 'sync';
+  serveTurns({ folder: 'data', port: ${PORT}, syncs, isBusy: true, allowsEarlyLines: false });`;
 
 const api = new HttpApi();
 
