@@ -223,9 +223,17 @@ test('commits to databases in turn share a batch from the third transaction on',
 
 test('a joint batch has at most 1 MiB of commits', async () => {
   const names = await transactionsOf(async ({ commit }) => {
-    for (const token of 'abcde') await commit(token, { ...EARLY, pages: 128 });
+    for (const token of 'abcdefg') await commit(token, { ...EARLY, pages: 64 });
   });
-  assert.equal(names, 'a b+c d+e');
+  assert.equal(names, 'a b+c+d+e f+g');
+});
+
+test('a commit above 256 KiB shares a batch only with its own database', async () => {
+  const names = await transactionsOf(async ({ commit }) => {
+    for (const token of 'abCcdeFa')
+      await commit(token.toLowerCase(), { ...EARLY, pages: token < 'a' ? 65 : 1 });
+  });
+  assert.equal(names, 'a b c d+e f a');
 });
 
 test('a change of the link to a database shares no batch with a commit', async () => {

@@ -20,6 +20,9 @@ export const JOINED_MAX: Readonly<Record<'changes' | 'bytes', number>> = {
   bytes: PIECE_BYTES,
 };
 
+/** Storing a larger commit twice takes longer than a round of its own. */
+const JOINT_COMMIT_BYTES_MAX = 262_144;
+
 /**
  * Consecutive changes of a volume that take effect together. A batch is *joint* if it concerns
  * several databases, of which the metadata database may be one; see `tables/redo.ts`.
@@ -29,6 +32,7 @@ export class VolumeBatch {
   #files: MetadataBatch | null = null;
   readonly #commits = new Map<DatabaseToken, CommitBatch>();
   #commitBytes = 0;
+  #largestCommitBytes = 0;
   /** Whether it changes the inode of a database. That must keep its order with the commits. */
   #changesLinks = false;
 
@@ -92,12 +96,14 @@ export class VolumeBatch {
     this.#commits.set(token, commit);
     commit.add(pages);
     this.#commitBytes += pages.length * PAGE_BYTES;
+    this.#largestCommitBytes = Math.max(this.#largestCommitBytes, pages.length * PAGE_BYTES);
     return commit;
   }
 
   /** Whether it can be joint with `bytes` more of commits. A commit that waits overlaps instead. */
   #mayBeJoint(bytes: number): boolean {
     if (this.#changesLinks || this.#files?.isFull === true) return false;
+    if (Math.max(bytes, this.#largestCommitBytes) > JOINT_COMMIT_BYTES_MAX) return false;
     return this.#commitBytes + bytes <= PIECE_BYTES && this.soleCommit?.hasReturned !== false;
   }
 }
