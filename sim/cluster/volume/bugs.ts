@@ -27,7 +27,15 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
   },
   'volume: a mark in the WAL is a commit': {
     story: 'volume/wal',
-    edits: [[WAL, 'if (!isSame(checksum, checksumAt(frame, 16))) return false;', '']],
+    edits: [[WAL, 'if (!isSame(checksum, checksumAt(frame, 16))) return null;', '']],
+  },
+  'volume: an overwritten frame of a WAL stays valid': {
+    story: 'sim/volume/wal-index.test.ts',
+    edits: [[WAL, 'at <= last + 1; at++', 'at < first; at++']],
+  },
+  'volume: each header of a WAL checks all later frames': {
+    story: 'sim/volume/wal-index.test.ts',
+    edits: [[WAL, '!this.#staysValid(frameAt(position), frame)', 'true']],
   },
   'volume: a WAL commit changes the main file': {
     story: 'volume/wal',
