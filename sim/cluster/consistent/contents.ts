@@ -95,7 +95,7 @@ function sumOfRows(pages: BaseFile): number {
   const tables = [...sql.rows("SELECT name FROM sqlite_schema WHERE type = 'table'")];
   let sum = 0;
   for (const table of tables.filter((one) => !REWRITTEN_TABLES.includes(one)))
-    for (const row of sql.select(`SELECT ${table === 'redo' ? 'token, pages' : '*'} FROM ${table}`))
+    for (const row of sql.select(`SELECT ${table === 'redo' ? 'token, body' : '*'} FROM ${table}`))
       for (const value of Object.values(row))
         sum = crc32(value instanceof Uint8Array ? value : String(value), sum);
   return sum;

@@ -10,7 +10,7 @@ const SNAPSHOTS = 'volume/service/snapshots.ts';
 export const JOINT_BUGS: Readonly<Record<string, Bug>> = {
   'joint: a new tenure does not complete the batch': {
     story: 'joint/failover',
-    edits: [[POSITIONS, 'await group.commit([redo.pages]);', ';']],
+    edits: [[POSITIONS, 'await group.commit([partOf(pages)]);', ';']],
   },
   'joint: the rows outlast a later commit': {
     story: 'joint/later-commit',
@@ -26,7 +26,7 @@ export const JOINT_BUGS: Readonly<Record<string, Bug>> = {
   },
   'joint: an export of the present lacks the batch': {
     story: 'joint/copies',
-    edits: [[SNAPSHOTS, 'file.redo = redo.pages;', ';']],
+    edits: [[SNAPSHOTS, 'file.redo = redo;', ';']],
   },
   'joint: an earlier moment lacks the batch': {
     story: 'joint/copies',
@@ -34,7 +34,7 @@ export const JOINT_BUGS: Readonly<Record<string, Bug>> = {
   },
   'joint: a listing has the size before the batch': {
     story: 'joint/copies',
-    edits: [['volume/past/from-history.ts', 'pageCountAfter(redo)', 'null']],
+    edits: [['volume/past/from-history.ts', 'if (redo !== undefined) return redo.pageCount;', '']],
   },
   'joint: a restore keeps a database that lacks the batch': {
     story: 'joint/restores',
@@ -42,19 +42,21 @@ export const JOINT_BUGS: Readonly<Record<string, Bug>> = {
   },
   'joint: a restored cluster lacks the batch': {
     story: 'joint/restored-cluster',
-    edits: [['cluster/archive/salvage.ts', 'goal.finish?.(pages);', ';']],
+    edits: [['cluster/archive/salvage.ts', 'goal.applyRedo?.(pages);', ';']],
   },
   'joint: a recovery that goes back makes the rows void': {
     story: 'joint/laggard',
     edits: [['node/recovery/install-volume.ts', 'redo.length === 0', 'true']],
   },
-  'joint: the rescue of a left-out volume gets an old batch': {
+  'joint: a file of another time gets the batch': {
     story: 'joint/unproven',
-    edits: [[SNAPSHOTS, '!(await isLeftOut(this.#parts, volume))', 'true']],
+    edits: [['volume/tables/page-changes.ts', 'oldSum === changes.oldSum', 'true']],
   },
-  'joint: an unproven volume gets an old batch': {
-    story: 'joint/unproven',
-    edits: [['node/recovery/volumes.ts', 'await dropRedo(parts, id);', ';']],
+  'joint: a listing of the present lacks the batch': {
+    story: 'joint/copies',
+    edits: [
+      ['volume/browse/present-view.ts', 'const completed = isDue', 'const completed = false'],
+    ],
   },
   'joint: a loaded database gets the batch': {
     story: 'joint/loaded-file',

@@ -23,7 +23,7 @@ import { VOLUME } from '../volume/folders.ts';
 import { collect } from '../volume/restores.ts';
 
 /** The databases of the application. Each has the file `NAME.db`. */
-export const DATABASES = ['one', 'two', 'three'] as const;
+export const DATABASES = ['one', 'two', 'three', 'four'] as const;
 
 /** With this delay, the commits of a program are in the queue together. */
 const BACKLOG_MS = 100;
@@ -33,6 +33,9 @@ const OPEN = 'PRAGMA locking_mode = EXCLUSIVE; PRAGMA page_size = 4096';
 /** Some commits make their file longer, and some change only one page. */
 const ROW_BYTES = [3000, 10, 3000];
 
+/** A batch changes only the first row of `two`, and this gives that file its old pages again. */
+export const UNDO_TWO: string = setFirstRow(0);
+
 /** The steps of the stories about joint batches. */
 export class JointScene {
   readonly scene: BlobScene;
@@ -41,7 +44,7 @@ export class JointScene {
 
   /** Creates the application's files. */
   static async start(scene: BlobScene): Promise<JointScene> {
-    const create = `PRAGMA journal_mode = WAL; ${TABLE}`;
+    const create = `PRAGMA journal_mode = WAL; ${TABLE}; ${insertOf({ rows: 1, bytes: 10 })}`;
     await scene.run(append('log', 100), ...DATABASES.map((name) => sqlOn(name, create)));
     await scene.pause(2000);
     return new JointScene(scene);
@@ -161,13 +164,23 @@ function writeInTurn(recording: Recording): void {
     const connections = DATABASES.map((name) => open(`${name}.db`));
     // The first commit of a WAL syncs its header.
     for (const connection of connections)
-      connection.exec(`${OPEN}; PRAGMA synchronous = NORMAL; ${insertOf({ rows: 1, bytes: 10 })}`);
-    for (const bytes of ROW_BYTES)
-      for (const connection of connections) {
-        connection.exec(insertOf({ rows: 1, bytes }));
+      connection.exec(`${OPEN}; PRAGMA synchronous = NORMAL;
+        BEGIN; ${insertOf({ rows: 1, bytes: 10 })}; ${UNDO_TWO}; COMMIT`);
+    for (const [turn, bytes] of ROW_BYTES.entries())
+      for (const [at, connection] of connections.entries()) {
+        const insert = insertOf({ rows: 1, bytes });
+        // The commits to `four` end with its old pages.
+        const four = setFirstRow((turn + 1) % ROW_BYTES.length);
+        const statements = { one: insert, two: setFirstRow(turn + 1), three: insert, four };
+        connection.exec(statements[must(DATABASES[at], () => `There is no database ${at}`)]);
         recording.write(log, inodeAt(recording.folder, log).content.size, Buffer.from('GET /\n'));
       }
     for (const connection of connections) connection.close();
   });
   recording.add({ kind: 'close', handle: log });
+}
+
+/** Returns a statement that keeps the length of the row, and so changes its page in place. */
+function setFirstRow(ones: number): string {
+  return `UPDATE t SET v = x'${'01'.repeat(ones)}${'00'.repeat(10 - ones)}' WHERE rowid = 1`;
 }

@@ -12,13 +12,13 @@ import { intercept } from '../intercept.ts';
 import type { Machine } from '../machine.ts';
 import { recover } from '../recover.ts';
 import { starveWhile } from '../recovery/starve.ts';
-import { backUp, fileWith, upload } from '../rows.ts';
+import { backUp, upload } from '../rows.ts';
 import { exportedFolder } from '../volume/exported.ts';
 import { VOLUME } from '../volume/folders.ts';
 import { collect } from '../volume/restores.ts';
-import { DATABASES, JointScene, sqlOn } from './scene.ts';
+import { DATABASES, JointScene, sqlOn, UNDO_TWO } from './scene.ts';
 
-const LATER_ROW = `PRAGMA synchronous = FULL; ${insertOf({ rows: 1, bytes: 10 })}`;
+const SYNCED = 'PRAGMA synchronous = FULL';
 
 /** The holder fails after each number of a batch's commits. The next tenure reads all files. */
 export async function failOver(scene: BlobScene): Promise<void> {
@@ -34,11 +34,11 @@ export async function failOver(scene: BlobScene): Promise<void> {
   }
 }
 
-/** A commit follows a joint batch, and the tenure ends before any other change of the metadata. */
+/** A commit takes a joint batch back, and the tenure ends before the metadata changes again. */
 export async function commitAfterBatch(scene: BlobScene): Promise<void> {
   const joint = await JointScene.start(scene);
   await joint.write();
-  await scene.run(sqlOn('two', LATER_ROW));
+  await scene.run(sqlOn('two', `${SYNCED}; ${UNDO_TWO}`));
   await scene.reread();
 }
 
@@ -56,7 +56,8 @@ export async function stageAfterBatch(scene: BlobScene): Promise<void> {
       store.close();
     };
   });
-  await scene.run(sqlOn('two', 'UPDATE t SET v = randomblob(2000)'));
+  const changeOthers = 'UPDATE t SET v = randomblob(3000) WHERE rowid BETWEEN 3 AND 15';
+  await scene.run(sqlOn('two', `BEGIN; ${UNDO_TWO}; ${changeOthers}; COMMIT`));
   await scene.expect(() => (store.ended.aborted ? null : 'no commit was staged'));
   await scene.copy();
 }
@@ -73,6 +74,8 @@ export async function copyHalfBatch(scene: BlobScene): Promise<void> {
     await joint.expectPresent(first);
     await scene.expectExport(first, { timeMs, waitMs: 0 });
     if (!(await operator.browse(timeMs))) scene.world.violate('volume', 'browsing is refused');
+    await operator.compare(timeMs);
+    await operator.compare(joint.syncedMs);
     await operator.awaitArchive();
   }
   await scene.copy();
@@ -132,7 +135,7 @@ export async function recoverUnproven(scene: BlobScene): Promise<void> {
   let rows = '';
   {
     using _lag = await lagAfterBatch(joint, { survivor, name: FOLDER });
-    await scene.run(sqlOn('two', LATER_ROW));
+    await scene.run(sqlOn('two', `${SYNCED}; UPDATE t SET v = x'${'00'.repeat(9)}02'`));
     rows = await joint.rowsOf(survivor, 'two');
     await recover(scene.cluster, survivor);
   }
@@ -150,14 +153,14 @@ export async function loadFile(scene: BlobScene): Promise<void> {
   const joint = await JointScene.start(scene);
   const held = await joint.holdTenures();
   await joint.strand(0);
-  const file = fileWith(7);
+  const rows = await joint.rowsOf(scene.first, 'two');
   await startWithoutProgram(scene, async () => {
-    await scene.insist(scene.first, 'load', ({ db }) => db.databases.load('two', upload(file)));
+    await scene.insist(scene.first, 'load its backup', async ({ db, node }) =>
+      db.databases.load('two', upload(await backUp(node, 'two'))),
+    );
     held[Symbol.dispose]();
   });
-  await scene.insist(scene.first, 'back up', async ({ node }) =>
-    expectRows(scene, String((await backUp(node, 'two')).ids), String(file.ids)),
-  );
+  expectRows(scene, await joint.rowsOf(scene.first, 'two'), rows);
 }
 
 /** An operator forces the metadata back to an old batch. The SQLite files keep their rows. */
@@ -169,7 +172,7 @@ export async function restoreMetadata(scene: BlobScene): Promise<void> {
     await joint.strand(0);
     at = timeText(await scene.moment());
   }
-  await scene.run(sqlOn('two', LATER_ROW));
+  await scene.run(sqlOn('two', `${SYNCED}; ${UNDO_TWO}`));
   const rows = await joint.rowsOf(scene.first, 'two');
   await startWithoutProgram(scene, () =>
     scene.insist(scene.first, 'restore', ({ db }) =>

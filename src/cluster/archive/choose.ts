@@ -22,8 +22,8 @@ export interface Choice {
   readonly moment: Moment;
   /** Set if the state may not be the one that the user expects. */
   readonly warning: string | null;
-  /** Makes a last change to the rebuilt state, which another database has stored for it. */
-  readonly finish?: (pages: PageFile) => void;
+  /** Makes the changes that a volume's metadata has stored for the rebuilt state of its file. */
+  readonly applyRedo?: (pages: PageFile) => void;
 }
 
 /** The databases that a cluster had at one moment, by name. */

@@ -110,7 +110,7 @@ async function continueFrom(
   const isWhole = replay.isDone || replay.read.digest === end.digest || isAhead;
   damage ??= `the entries after ${replay.read.index} are missing`;
   const found = { pages, point: replay.result(), damage: isWhole ? null : damage };
-  if (isWhole) goal.finish?.(pages);
+  if (isWhole) goal.applyRedo?.(pages);
   unused.move();
   return found;
 }

@@ -120,8 +120,7 @@ function lastIndexOf({ index }: RebuiltPages['point'], old: DatabaseRecord | und
   return Math.max(index, old?.jumps.at(-1)?.[1] ?? old?.begins ?? 0);
 }
 
-/** Whether the group has a log that this recovery continues, or has made. */
-export function isUsable(parts: RecoveryParts, record: DatabaseRecord): boolean {
+function isUsable(parts: RecoveryParts, record: DatabaseRecord): boolean {
   return record.id in parts.recovery.jumps || isMadeAnew(parts, record);
 }
 

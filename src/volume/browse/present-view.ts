@@ -1,3 +1,5 @@
+import { isDeepStrictEqual } from 'node:util';
+
 import { CleanupStack } from '../../base/pure/cleanup-stack.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
@@ -6,9 +8,11 @@ import { Tenure } from '../../cluster/control/tenure.ts';
 import { moved } from '../../database/state/failure.ts';
 import type { DatabaseToken } from '../core/protocol.ts';
 import { filesIn } from '../past/metadata-files.ts';
+import { redoIn, withRedo } from '../past/redo-pages.ts';
 import { isWhole, metadataPagesOf, type SnapshotDatabase } from '../past/snapshot-bytes.ts';
 import { checkVolume, recordsOf, whenSwitched } from '../tables/databases.ts';
 import type { VolumeParts } from '../tables/group.ts';
+import { isRedoFor, type Redo } from '../tables/redo.ts';
 import { MetadataTree } from './metadata-tree.ts';
 import { lacksDatabase, type SqliteState, type VolumeView } from './view.ts';
 
@@ -17,15 +21,17 @@ import { lacksDatabase, type SqliteState, type VolumeView } from './view.ts';
  * the application need not pause. Nothing is copied, and no history is needed.
  */
 export async function presentView(parts: VolumeParts, volume: string): Promise<VolumeView> {
-  const { agent, node } = parts;
+  const { agent, node, operations } = parts;
   await agent.catchUp(STEP_MS);
   await whenSwitched(parts, volume);
   checkVolume(agent, volume);
+  const metadata = operations.get(metadataDatabaseOf(volume)).record;
   using stack = new CleanupStack();
   const pages = metadataPagesOf(stack.use(await pin(parts, metadataDatabaseOf(volume), '')));
   if (filesIn(pages, []) === null)
     throw new QuorliteError('invalid-request', 'its folder is still being moved in');
   const tree = stack.use(new MetadataTree(pages));
+  const batch = redoIn(pages);
   // The snapshot may name a database that is newer than this node's catalog.
   await agent.catchUp(STEP_MS);
   const open = async (
@@ -39,9 +45,16 @@ export async function presentView(parts: VolumeParts, volume: string): Promise<V
     const machine = node.machines.get(record.id);
     if (machine === undefined || agent.named.get(name)?.record.id !== record.id) throw moved();
     if (!isWhole(database)) throw lacksDatabase();
-    opening.move();
     // Every commit of a volume has an idempotency key, and so leaves a reply.
-    return { ...database, group: record.id, index: machine.replies.lastIndex };
+    const state = { ...database, group: record.id, index: machine.replies.lastIndex };
+    const redo = batch.find((one) => one.token === token);
+    const isDue =
+      redo !== undefined &&
+      isRedoFor(redo, { metadata, file: record }) &&
+      (await isStillStored(parts, volume, redo));
+    const completed = isDue ? { ...state, ...withRedo(database, redo), index: null } : state;
+    opening.move();
+    return completed;
   };
   const stat = async (token: DatabaseToken): Promise<SqliteState> => {
     using database = await open(token);
@@ -49,6 +62,12 @@ export async function presentView(parts: VolumeParts, volume: string): Promise<V
   };
   const held = stack.move();
   return { tree, open, stat, [Symbol.dispose]: () => held.dispose() };
+}
+
+/** Whether the metadata still has a row. Its file has then had no later commit. */
+async function isStillStored(parts: VolumeParts, volume: string, redo: Redo): Promise<boolean> {
+  using metadata = await pin(parts, metadataDatabaseOf(volume), '');
+  return redoIn(metadataPagesOf(metadata)).some((row) => isDeepStrictEqual(row, redo));
 }
 
 async function pin(

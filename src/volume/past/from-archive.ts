@@ -71,7 +71,7 @@ export async function momentFromArchive(
 export function choiceOf({ group, index, redo }: FileState<Keyed>): Choice {
   const span = must(spanWith(group, index), () => `No span of ${group.key} has ${index}`);
   const choice = { archived: group, span, moment: { ...LATEST, index }, warning: null };
-  return redo === undefined ? choice : { ...choice, finish: (pages) => applyRedo(pages, redo) };
+  return redo === undefined ? choice : { ...choice, applyRedo: (pages) => applyRedo(pages, redo) };
 }
 
 /** Whether an error says that a state is not kept. */

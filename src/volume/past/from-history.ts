@@ -41,7 +41,6 @@ import {
   type PastGroup,
   type VolumeMoment,
 } from './moment.ts';
-import { pageCountAfter } from './redo-pages.ts';
 
 /** A moment of a volume, or the end of a metadata database's group that a restore has replaced. */
 export type VolumeTarget = { readonly volume: string } & (
@@ -120,7 +119,6 @@ export async function metadataFromHistory(
   const filesFor: PastMetadata['filesFor'] = (asking) => ({
     groups,
     blobs: node.blobs.ofVolume(target.volume),
-    areLeftOut: target.kind === 'undo' && since !== null,
     scan: (group, position, bounds) =>
       read(asking, group, async (source) => {
         if (isSkipped(group, kept.get(group.id) ?? position))
@@ -145,8 +143,7 @@ export async function pageCountOf(
   parts: AskingParts,
   { group, index, redo }: FileState<PastRecord>,
 ): Promise<number> {
-  const pageCount = redo === undefined ? null : pageCountAfter(redo);
-  if (pageCount !== null) return pageCount;
+  if (redo !== undefined) return redo.pageCount;
   using pages = makeSparsePages(parts);
   return await withSource(parts, currentRecordOf(parts, group), (source) =>
     pageCountAt(source, index, pages),

@@ -17,7 +17,7 @@ import type { Index } from '../../replication/raft/entry.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
 import type { DatabaseToken } from '../core/protocol.ts';
 import type { BlobReader } from '../tables/extent-contents.ts';
-import { isRedoFor } from '../tables/redo.ts';
+import { isRedoFor, type Redo } from '../tables/redo.ts';
 import type { VolumePath } from '../tables/volume-path.ts';
 import type { MetadataMoment } from './asked-moment.ts';
 import { type Cut, latestCut, type Scanned, type ScannedFile } from './cut.ts';
@@ -40,8 +40,6 @@ export interface RebuiltPages {
 export interface PastFiles<G extends PastGroup> {
   readonly groups: readonly G[];
   readonly blobs: BlobReader;
-  /** Set if the states that `scan` finds may be of other times than the metadata. */
-  readonly areLeftOut?: boolean;
   scan(group: G, position: Index, bounds: ScanBounds): Promise<Scanned>;
   rebuild(group: G, index: Index): Promise<RebuiltPages>;
 }
@@ -52,8 +50,8 @@ export interface FileState<G> {
   readonly index: Index;
   /** Set if `index` is that of a commit after the file's stored position. */
   readonly isCommit?: true;
-  /** Pages of a joint batch that the moment has, and that the state at `index` may lack. */
-  readonly redo?: Uint8Array;
+  /** The part of a joint batch that the moment has, and that the state at `index` may lack. */
+  readonly redo?: Redo;
 }
 
 /** A volume at one moment. Disposing it deletes the metadata's pages. */
@@ -146,14 +144,14 @@ export async function findFiles<G extends PastGroup>(
   }
   checkCertain(cut, metadata.point.index);
   const indexes = new Map(cut.included.map(({ file, index }) => [file, index]));
-  const batch = past.areLeftOut === true ? [] : redoIn(metadata.pages);
+  const batch = redoIn(metadata.pages);
   const stateOf = (file: PastFile<G>): FileState<G> => {
     const group = must(file.group, () => `${file.name} has no group`);
     const index = must(indexes.get(file) ?? file.index, () => `${file.name} has no state`);
     if (indexes.has(file)) return { group, index, isCommit: true };
     const redo = batch.find(({ token }) => token === file.token);
     const isDue = redo !== undefined && isRedoFor(redo, { metadata: metadata.group, file: group });
-    return { group, index, ...(isDue && { redo: redo.pages }) };
+    return { group, index, ...(isDue && { redo }) };
   };
   return {
     clockMs: cut.included.reduce((ms, one) => Math.max(ms, one.clockMs), metadata.point.clockMs),

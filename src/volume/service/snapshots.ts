@@ -43,8 +43,8 @@ import type { VolumeStore } from '../store/store.ts';
 import { checkVolume, recordsOf, whenSwitched } from '../tables/databases.ts';
 import type { BlobReader } from '../tables/extent-contents.ts';
 import type { VolumeParts } from '../tables/group.ts';
-import { checkEndNotLeftOut, checkNotLeftOut, isLeftOut } from '../tables/left-out.ts';
-import { isRedoFor } from '../tables/redo.ts';
+import { checkEndNotLeftOut, checkNotLeftOut } from '../tables/left-out.ts';
+import { isRedoFor, type Redo } from '../tables/redo.ts';
 import type { VolumePath } from '../tables/volume-path.ts';
 import type { VolumeImage } from './manage/image.ts';
 
@@ -87,8 +87,8 @@ interface Pinned {
   readonly begins: Index;
   readonly connection: PageConnection;
   pageCount: number;
-  /** The pages of a joint batch, which the database may lack. */
-  redo: Uint8Array | null;
+  /** Its part of a joint batch, which the database may lack. */
+  redo: Redo | null;
 }
 
 /** The application waits at most this long for a node that has died during its snapshot. */
@@ -129,7 +129,7 @@ export class VolumeSnapshots {
     for (;;) {
       using stack = new CleanupStack();
       const snapshot = stack.use(await this.#takeSteady(volume, { only, lost }));
-      if (!(await isLeftOut(this.#parts, volume))) addRedo(snapshot.pinned);
+      addRedo(snapshot.pinned);
       const damaged = await this.#prepare(snapshot, only);
       if (damaged === null) {
         stack.move();
@@ -315,7 +315,7 @@ function addRedo(pinned: readonly Pinned[]): void {
   const metadata = must(pinned[0], () => 'The snapshot lacks the folder');
   for (const redo of redoIn(metadataOf(pinned))) {
     const file = pinned.find(({ token }) => token === redo.token);
-    if (file !== undefined && isRedoFor(redo, { metadata, file })) file.redo = redo.pages;
+    if (file !== undefined && isRedoFor(redo, { metadata, file })) file.redo = redo;
   }
 }
 

@@ -245,6 +245,19 @@ test('a change of the link to a database shares no batch with a commit', async (
   assert.equal(names, 'a b folder a');
 });
 
+test('a ctime is stored after the stamps of the commits before it', async () => {
+  const names = await transactionsOf(async ({ queue, commit, write }) => {
+    await commit('a', EARLY);
+    await write(1);
+    await commit('a', EARLY);
+    queue.take({
+      kind: 'changes',
+      changes: [{ kind: 'ctimes', ctimes: [{ ino: 3, ctimeNs: 1n }] }],
+    });
+  });
+  assert.equal(names, 'a folder+a folder');
+});
+
 test('a read sees the bytes in a joint batch, and waits for its pages', async () => {
   const stored: string[] = [];
   const queue = new VolumeQueue({

@@ -62,7 +62,9 @@ export class VolumeBatch {
   fitOfChanges(changes: readonly MetadataChange[]): Fit {
     if (this.#files?.isFull === true || !isSmall(changes)) return 'not';
     if (this.#commits.size === 0) return 'plainly';
-    return this.#mayBeJoint(0) && !changes.some(concernsDatabase) ? 'jointly' : 'not';
+    // The stamp of a commit is stored later, and would replace a database's new attributes.
+    const mayFollowCommit = !changes.some((one) => one.kind === 'ctimes' || concernsDatabase(one));
+    return mayFollowCommit && this.#mayBeJoint(0) ? 'jointly' : 'not';
   }
 
   fitOfCommit(token: DatabaseToken, pages: readonly NumberedPage[]): Fit {

@@ -179,14 +179,28 @@ export class VolumeGroup {
   }
 
   pageCount(): Promise<number> {
-    return this.#withPages(({ pageCount }) => pageCount);
+    return this.withPages(({ pageCount }) => pageCount);
   }
 
   pages(numbers: readonly number[]): Promise<Uint8Array> {
-    return this.#withPages((pages) => {
+    return this.withPages((pages) => {
       const bytes = Buffer.allocUnsafe(numbers.length * PAGE_BYTES);
       for (const [at, page] of numbers.entries()) pages.read(page, bytes, at * PAGE_BYTES);
       return bytes;
+    });
+  }
+
+  /** Calls `read` with the pages after all writes so far. It may be called again. */
+  withPages<T>(read: (pages: PinnedPages) => T): Promise<T> {
+    return this.#read(({ database, epoch }) => {
+      const { pages } = database.pages.pin(epoch);
+      try {
+        return read(pages);
+      } catch (error) {
+        throw failureOf(error);
+      } finally {
+        pages.release();
+      }
     });
   }
 
@@ -266,19 +280,6 @@ export class VolumeGroup {
       digest,
     };
     return this.#lastKey;
-  }
-
-  #withPages<T>(read: (pages: PinnedPages) => T): Promise<T> {
-    return this.#read(({ database, epoch }) => {
-      const { pages } = database.pages.pin(epoch);
-      try {
-        return read(pages);
-      } catch (error) {
-        throw failureOf(error);
-      } finally {
-        pages.release();
-      }
-    });
   }
 
   #read<T>(read: (bound: Bound) => Promise<T> | T): Promise<T> {

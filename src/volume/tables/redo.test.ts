@@ -6,15 +6,17 @@ import type { Change } from '../../cluster/catalog/ask.ts';
 import { PAGE_BYTES } from '../core/protocol.ts';
 import { ADD_BLOBS, HAS_BLOBS } from './extents.ts';
 import { METADATA_TABLES } from './metadata-schema.ts';
+import { changesOf } from './page-changes.ts';
 import { partOf } from './page-parts.ts';
 import { readRedo, storeRedo } from './redo.ts';
 
-const ROW = {
-  token: 'a',
-  metadataBegins: 0,
-  fileBegins: 7_000_000_000,
-  pages: new Uint8Array(partOf([[258, new Uint8Array(PAGE_BYTES).fill(9)]])),
+/** A database of 300 pages of zeros, in which two bytes of page 258 change. */
+const ZEROS = {
+  pageCount: 300,
+  read: (_page: number, into: Uint8Array, at: number) => void into.fill(0, at, at + PAGE_BYTES),
 };
+const PART = partOf([[258, new Uint8Array(PAGE_BYTES).fill(9, 10, 12)]]);
+const ROW = { token: 'a', metadataBegins: 0, fileBegins: 7_000_000_000, ...changesOf(PART, ZEROS) };
 
 function newVolume() {
   const database = new DatabaseSync(':memory:');
@@ -34,11 +36,12 @@ test('storeRedo() writes the golden row of format 4, and readRedo() reads it', a
     token: 'a',
     metadata_begins: 0,
     file_begins: 7_000_000_000,
-    start: '020100000909',
-    bytes: 4100,
+    old_sum: 2_447_758_066,
+    page_count: 300,
+    body: '8404020A090900',
   };
-  const sql = `SELECT format, token, metadata_begins, file_begins,
-    hex(substr(pages, 1, 6)) AS start, length(pages) AS bytes FROM volume, redo`;
+  const sql = `SELECT format, token, metadata_begins, file_begins, old_sum, page_count,
+    hex(body) AS body FROM volume, redo`;
   assert.deepEqual(select(sql), [golden]);
   assert.deepEqual(await redo(), [ROW]);
 });

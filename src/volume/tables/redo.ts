@@ -1,12 +1,13 @@
 /**
  * The table `redo`, which lets a *joint batch* change several databases at once. One transaction of
- * the metadata stores the batch's changes of files, and a row with the pages of each SQLite file.
- * That decides the batch. The databases then commit their pages side by side.
+ * the metadata stores the batch's changes of files, and a row with those of each SQLite file. That
+ * decides the batch. The databases then commit side by side.
  *
- * - A state of the metadata stands for its SQLite files *with* the pages in its rows. A new tenure
- *   commits these pages, and whoever copies a moment lays them over the files.
- * - The rows are deleted before any later commit. A file is therefore just before or just after its
- *   row, and a repetition does no harm.
+ * - A state of the metadata stands for its SQLite files *with* the changes in its rows. A new
+ *   tenure commits those, and whoever copies a moment makes them in the copy.
+ * - A row applies only to the state before it, which it knows by a checksum. So a row never damages
+ *   a file of another time, such as one of a volume that a recovery has left out.
+ * - The rows are deleted before any later commit, because that could bring the old state back.
  * - A row names its two groups by the index at which each begins. Each load begins at another
  *   index, also in another cluster. So a row is void once either database was replaced.
  */
@@ -16,14 +17,13 @@ import type { Row } from '../../cluster/catalog/records.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import type { DatabaseToken } from '../core/protocol.ts';
 import { ADD_XATTRS, METADATA_FORMAT } from './metadata-schema.ts';
+import type { PageChanges } from './page-changes.ts';
 
 /** A row of `redo`. */
-export interface Redo {
+export interface Redo extends PageChanges {
   readonly token: DatabaseToken;
   readonly metadataBegins: Index;
   readonly fileBegins: Index;
-  /** In the form of `PagePart.pages`. */
-  readonly pages: Uint8Array;
 }
 
 /** The groups of a volume's metadata and of one of its SQLite files. */
@@ -41,7 +41,7 @@ export const ALL_REDO = 'SELECT * FROM redo';
 /** Ends a joint batch whose databases have committed. */
 export const CLEAR_REDO: Change = ['DELETE FROM redo'];
 
-/** Gives a joint batch up, if there is one. */
+/** Removes the table. The caller lowers the format. */
 export const DROP_REDO: Change = ['DROP TABLE IF EXISTS redo'];
 
 const ADD_REDO: readonly Change[] = [
@@ -49,7 +49,7 @@ const ADD_REDO: readonly Change[] = [
   [
     `CREATE TABLE IF NOT EXISTS redo (
   token TEXT NOT NULL, metadata_begins INTEGER NOT NULL, file_begins INTEGER NOT NULL,
-  pages BLOB NOT NULL
+  old_sum INTEGER NOT NULL, page_count INTEGER NOT NULL, body BLOB NOT NULL
 ) STRICT`,
   ],
   [`UPDATE volume SET format = ${METADATA_FORMAT}`],
@@ -60,12 +60,11 @@ export function storeRedo(
   rows: readonly Redo[],
   { addsTable }: { readonly addsTable: boolean },
 ): Change[] {
-  const places = rows.map(() => '(?, ?, ?, ?)').join();
-  const values = rows.flatMap(({ token, metadataBegins, fileBegins, pages }) => [
+  const places = rows.map(() => '(?, ?, ?, ?, ?, ?)').join();
+  const values = rows.flatMap(({ token, metadataBegins, fileBegins, oldSum, pageCount, body }) => [
     token,
-    BigInt(metadataBegins),
-    BigInt(fileBegins),
-    pages,
+    ...[metadataBegins, fileBegins, oldSum, pageCount].map(BigInt),
+    body,
   ]);
   return [...(addsTable ? ADD_REDO : []), [`INSERT INTO redo VALUES ${places}`, ...values]];
 }
@@ -88,7 +87,9 @@ export function redoOf(row: Row): Redo {
     token: String(row['token']),
     metadataBegins: Number(row['metadata_begins']),
     fileBegins: Number(row['file_begins']),
-    pages: row['pages'] as Uint8Array,
+    oldSum: Number(row['old_sum']),
+    pageCount: Number(row['page_count']),
+    body: row['body'] as Uint8Array,
   };
 }
 
