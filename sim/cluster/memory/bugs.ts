@@ -55,6 +55,10 @@ export const MEMORY_BUGS: Readonly<Record<string, Bug>> = {
     story: TAIL_TEST,
     edits: [['sqlite/pages/checkpoint.ts', 'yield* end.finish();', 'yield* end.flush();']],
   },
+  'memory: a checkpoint trusts the tail after a failed sync': {
+    story: TAIL_TEST,
+    edits: [['sqlite/pages/file-tail.ts', 'this.#isTrusted && this.ownerOf', 'this.ownerOf']],
+  },
   'memory: no database gives up pages for another': {
     story,
     edits: [['sqlite/pages/slots.ts', 'frames.holders.add(this);', '']],

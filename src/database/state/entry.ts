@@ -123,8 +123,8 @@ export interface EntryHeader {
 export interface PackedBody {
   readonly compression: number;
   readonly bytes: Uint8Array;
-  /** What `bytes` were made of, if that is still in memory. */
-  readonly unpacked?: Uint8Array;
+  /** What was compressed to `bytes`, if it was kept. Whoever applies it frees its buffer. */
+  readonly unpacked?: Uint8Array<ArrayBuffer>;
 }
 
 /** A decoded entry: its header and its uncompressed body. */

@@ -49,7 +49,8 @@ export class PackedBodies {
     }
     // Free the uncompressed buffer now. The garbage collector does not know how large it is, so it
     // might keep it for a long time.
-    if (packed.bytes !== body && !this.#keepsUnpacked) body.buffer.transfer(0);
+    const isCompressed = packed.bytes !== body;
+    if (isCompressed && !this.#keepsUnpacked) body.buffer.transfer(0);
     this.#bytes += packed.bytes.length;
     // Every node holds the entries in memory until it has applied them.
     const bytesMax = memoryShare('logOfRequest');
@@ -57,7 +58,7 @@ export class PackedBodies {
       const text = `the request would create more than ${bytesMax} bytes of log entries`;
       throw new QuorliteError('too-large', `${text}; split it into smaller requests`);
     }
-    this.all.push(this.#keepsUnpacked ? { ...packed, unpacked: body } : packed);
+    this.all.push(isCompressed && this.#keepsUnpacked ? { ...packed, unpacked: body } : packed);
   }
 
   /** Removes all bodies but the last, and returns them. The limits count only later ones. */

@@ -21,6 +21,8 @@ import {
 import { PageVersions } from './versions.ts';
 
 const MAIN = `${DIRECTORY}/main.db`;
+/** An open file keeps the name under which it was made. */
+const MAIN_HANDLE = /main\.db(?:\.tmp)?$/;
 const MEMORY_PAGES = 32;
 const ENTRY_PAGES = 8;
 
@@ -196,9 +198,23 @@ test('a checkpoint writes the tail again after a sync that found the disk full',
   const follower = new Follower();
   follower.commit(IMAGE.filled);
   follower.disk.fault = ({ operation, path }) =>
-    operation === 'sync' && path.includes('main.db') ? 'disk-full' : null;
+    operation === 'sync' && MAIN_HANDLE.test(path) ? 'disk-full' : null;
   assert.throws(() => follower.save(), { code: 'disk-full' });
   follower.disk.fault = null;
+  follower.save();
+  follower.checkStored(IMAGE.filled);
+});
+
+test('a checkpoint writes the tail again after an earlier one has failed in its last sync', () => {
+  const follower = new Follower();
+  const { disk, versions } = follower;
+  follower.commit(IMAGE.empty);
+  const open = follower.apply(IMAGE.filled);
+  disk.fault = ({ operation, path }) =>
+    operation === 'sync' && MAIN_HANDLE.test(path) ? 'disk-full' : null;
+  assert.throws(() => follower.save(), { code: 'disk-full' });
+  disk.fault = null;
+  versions.commit(open);
   follower.save();
   follower.checkStored(IMAGE.filled);
 });

@@ -244,6 +244,7 @@ export class LiveState implements BaseFile {
     try {
       yield* moveLog(log, next, { main, sums: this.sums }, this.#directory.clock);
     } catch (error) {
+      this.tail.distrust();
       // If the WAL is damaged, abandon this checkpoint. main.db now has a mix of old and new pages.
       // They remain readable, because `this.sums` has the right checksum for each of them. The next
       // checkpoint writes all changed pages again.
