@@ -251,7 +251,9 @@ export class Machine {
       return;
     }
     const isDisk = code === 'disk' || code === 'disk-full';
-    if (!isDisk || !this.hadDiskFault) {
+    // The node has no second copy of an entry or a new page that has left the memory.
+    const hasMetDamage = this.isCorrupt && messageOf(error).includes('its bytes have changed');
+    if (!isDisk || !(this.hadDiskFault || hasMetDamage)) {
       const text = error instanceof Error ? error.stack : String(error);
       world.violate('running', `${this.id} exited: ${text}`);
     }

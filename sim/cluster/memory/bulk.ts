@@ -132,8 +132,8 @@ export class Bulk implements Workload {
     try {
       await db.database(SHARED).transaction(checkTwice, { readOnly: true });
     } catch (error) {
-      // The story damages no file.
-      if (/malformed|checksum|bytes have changed/.test(messageOf(error)))
+      const isSound = this.#cluster.machines.every((one) => !one.hadDiskFault && !one.isCorrupt);
+      if (isSound && /malformed|checksum|bytes have changed/.test(messageOf(error)))
         world.violate('bulk', messageOf(error));
       throw error;
     }

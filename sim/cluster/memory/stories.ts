@@ -5,7 +5,7 @@ import { ABSENCE_STORIES } from '../absence/stories.ts';
 import type { Cluster } from '../cluster.ts';
 import { drawFaults, drawQuiet } from '../draw-plan.ts';
 import { Faults } from '../faults.ts';
-import type { Plan } from '../plan.ts';
+import type { FaultKind, Plan } from '../plan.ts';
 import { ScriptSteps } from '../scripted/steps.ts';
 import type { States } from '../states.ts';
 import { CLIENT_STORIES } from '../stories/clients.ts';
@@ -22,8 +22,6 @@ const SMALL = { logs: 98_304, pages: 98_304 };
 
 /** Long enough for a database to fall asleep. */
 const SLEEP_MS = 8000;
-
-const BULK_FAULTS = ['power', 'power', 'blackout', 'kill', 'transfer'] as const;
 
 const FILL = 'CREATE TABLE t AS SELECT randomblob(40000) AS value';
 
@@ -42,19 +40,24 @@ export const MEMORY_STORIES: readonly Story[] = [
     sleepAfterMs: 2000,
     memory: SMALL,
   }),
-  variant({ plan: drawQuiet, script: tellWork }, 'memory/bulk', TINY, (draw) => ({
-    clients: ['bulk'],
-    workMs: 3000,
-    thinkMs: 100,
-    compactBytes: draw.pick([4096, 16_384]),
-    trailingBytes: 512,
-    faults: drawFaults(draw, BULK_FAULTS, { count: 6, untilMs: 3000, longestMs: 300 }),
-  })),
+  bulkStory('memory/bulk', ['power', 'power', 'blackout', 'kill', 'transfer']),
+  bulkStory('memory/bulk-disks', ['full-disk', 'disk-error', 'bad-journal', 'bad-page', 'power']),
   { ...variant(named(CLIENT_STORIES, 'mixed'), 'memory/mixed', TINY), weight: 25 },
   { ...variant(named(VOLUME_STORIES, 'volume/large'), 'memory/volume', TINY), weight: 10 },
   variant(named(SURVIVAL_STORIES, 'survival/restarts'), 'memory/witness', TINY),
   variant(named(ABSENCE_STORIES, 'absence/restarts'), 'memory/absence', TINY),
 ];
+
+function bulkStory(name: string, kinds: readonly FaultKind[]): Story {
+  return variant({ plan: drawQuiet, script: tellWork }, name, TINY, (draw) => ({
+    clients: ['bulk'],
+    workMs: 3000,
+    thinkMs: 100,
+    compactBytes: draw.pick([4096, 16_384]),
+    trailingBytes: 512,
+    faults: drawFaults(draw, kinds, { count: 6, untilMs: 3000, longestMs: 300 }),
+  }));
+}
 
 function workWithinLimits(cluster: Cluster, states: States): Promise<void> {
   watchLimits(cluster, states);

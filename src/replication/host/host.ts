@@ -2,6 +2,7 @@ import type { Clock, Timer } from '../../base/pure/clock.ts';
 import type { GroupId, NodeId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import type { Hello, Packet, Transport } from '../peer/transport.ts';
+import { UnreadableEntry } from '../raft/log-memory.ts';
 import type { CoreMessage } from '../replica/core.ts';
 import type { Replica } from '../replica/replica.ts';
 import { TOPIC } from '../replica/topics.ts';
@@ -254,7 +255,7 @@ export class Host {
       const batch = this.#dirty;
       this.#dirty = [];
       for (const replica of batch) replica.isDirty = false;
-      for (const replica of batch) replica.drain();
+      for (const replica of batch) drain(replica);
       this.#flush();
       this.#journal.flush();
       if (this.#stopped()) return;
@@ -310,5 +311,14 @@ export class Host {
     let tickAt = Math.min(this.#sender.dueMs, this.#receiver.dueMs);
     for (const replica of this.#ticking) tickAt = Math.min(tickAt, replica.deadline());
     this.#arm(tickAt);
+  }
+}
+
+/** The other groups of the turn still send their messages while the node stops. */
+function drain(replica: Replica): void {
+  try {
+    replica.drain();
+  } catch (error) {
+    if (!(error instanceof UnreadableEntry)) throw error;
   }
 }

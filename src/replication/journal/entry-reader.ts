@@ -7,10 +7,10 @@
 
 import { checksum } from '../../base/disk/crc.ts';
 import type { DiskFile } from '../../base/disk/disk.ts';
-import { QuorliteError } from '../../base/pure/errors.ts';
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { Entry, Index, Position } from '../raft/entry.ts';
-import type { JournaledEntries } from '../raft/log-memory.ts';
+import { type JournaledEntries, UnreadableEntry } from '../raft/log-memory.ts';
 import {
   applyMask,
   AT,
@@ -71,8 +71,9 @@ export class EntryReader implements JournaledEntries {
   read(group: GroupId, position: Position): Uint8Array {
     try {
       return this.#find(group, position);
-    } catch (error) {
-      if (this.#isFailureFatal) this.#options.onFatal(QuorliteError.from(error, 'disk'));
+    } catch (cause) {
+      const error = new UnreadableEntry('disk', messageOf(cause), { cause });
+      if (this.#isFailureFatal) this.#options.onFatal(error);
       throw error;
     } finally {
       if (this.#isClosed) this.#release();

@@ -1,3 +1,4 @@
+import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { Index, Position } from './entry.ts';
 
@@ -7,10 +8,13 @@ const DATA_SHARE_MIN = 1 / 4;
 /** `makeRoom` frees this part of the limit too, so that growing overhead seldom has to call it. */
 const MARGIN = 1 / 32;
 
+/** The journal cannot read an entry. It has failed and is stopping the node, so work just ends. */
+export class UnreadableEntry extends QuorliteError {}
+
 /** The durable entries of all logs of a node. */
 export interface JournaledEntries {
   has(group: GroupId, index: Index): boolean;
-  /** Returns the data of an entry. @throws {QuorliteError} `disk`, and the node then stops */
+  /** Returns the data of an entry. @throws {UnreadableEntry} */
   read(group: GroupId, position: Position): Uint8Array;
 }
 

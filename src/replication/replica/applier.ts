@@ -1,6 +1,7 @@
 import { assert } from '../../base/pure/assert.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import type { Entry, Index } from '../raft/entry.ts';
+import { UnreadableEntry } from '../raft/log-memory.ts';
 import type { Machine } from './machine.ts';
 
 /** Maximum time spent applying entries before yielding to the event loop. */
@@ -87,6 +88,15 @@ export class Applier {
   }
 
   #next(): void {
+    try {
+      this.#applyForTurn();
+    } catch (error) {
+      if (!(error instanceof UnreadableEntry)) throw error;
+      this.#paused = true;
+    }
+  }
+
+  #applyForTurn(): void {
     const start = this.#clock.now();
     let until = start + TURN_MS;
     while (!this.#paused && this.#target > this.#applied) {
