@@ -48,6 +48,10 @@ export const JOINT_BUGS: Readonly<Record<string, Bug>> = {
     story: 'joint/laggard',
     edits: [['node/recovery/install-volume.ts', 'redo.length === 0', 'true']],
   },
+  'joint: the volume of a single node has the time of its metadata': {
+    story: 'joint/later-commit',
+    edits: [['node/recovery/volume-search.ts', 'facts.clockMs, ...stamps', 'facts.clockMs']],
+  },
   'joint: a file of another time gets the batch': {
     story: 'joint/unproven',
     edits: [['volume/tables/page-changes.ts', 'oldSum === changes.oldSum', 'true']],

@@ -8,6 +8,7 @@ import { insertOf } from '../../volume/sqlite-program.ts';
 import { rowsIn } from '../../volume/view.ts';
 import { restoreAll } from '../archived.ts';
 import { type BlobScene, FOLDER } from '../blobs/scene.ts';
+import { copyDisk } from '../consistent/copies.ts';
 import { intercept } from '../intercept.ts';
 import type { Machine } from '../machine.ts';
 import { recover } from '../recover.ts';
@@ -39,6 +40,10 @@ export async function commitAfterBatch(scene: BlobScene): Promise<void> {
   const joint = await JointScene.start(scene);
   await joint.write();
   await scene.run(sqlOn('two', `${SYNCED}; ${UNDO_TWO}`));
+  // A recovery must give the time of a commit that is later than the metadata.
+  await scene.pause(50);
+  await scene.run(sqlOn('one', `${SYNCED}; ${insertOf({ rows: 1, bytes: 10 })}`));
+  copyDisk(scene.cluster, scene.first);
   await scene.reread();
 }
 

@@ -26,9 +26,9 @@ const ARCHIVED: Partial<Plan> = { hasArchive: true, retentionMs: 3_600_000, isSc
 
 /** Each has a script, and no fault by chance. */
 export const JOINT_STORIES: readonly Story[] = [
-  storyOf('joint/failover', failOver, THREE),
-  storyOf('joint/witness', failOver, WITNESSED),
-  storyOf('joint/later-commit', commitAfterBatch, ALONE),
+  storyOf('joint/failover', failOver, THREE, { recoveries: 3 }),
+  storyOf('joint/witness', failOver, WITNESSED, { losses: 3 }),
+  storyOf('joint/later-commit', commitAfterBatch, ALONE, { recoveries: 1 }),
   storyOf('joint/later-staging', stageAfterBatch, ALONE, { hasLargeCommits: true }),
   storyOf('joint/copies', copyHalfBatch, ALONE, ARCHIVED),
   storyOf('joint/restores', restoreHalfBatch, ALONE),
