@@ -7,6 +7,7 @@ import type { Outcome } from '../../base/disk/task.ts';
 import { PAGE_BYTES } from './base-file.ts';
 import { BodyWriter } from './body.ts';
 import type { MainFile } from './main-file.ts';
+import { PAGES_MAX } from './page-index.ts';
 import type { StateMark } from './state-record.ts';
 import {
   clock,
@@ -192,6 +193,19 @@ test('main.db gets its size back after a rollback, a closing and a crash', () =>
   assert.ok(crashed.filePages > length);
   versionsOf(main).trim();
   assert.equal(crashed.filePages, length);
+});
+
+test('a late trim leaves a closed main.db alone, because its descriptor may be reused', () => {
+  const follower = new Follower();
+  const { main, versions } = follower;
+  follower.commit(IMAGE.filled);
+  main.checkpoint(versions, factsOf(1), () => assert.fail('The checkpoint was not cancelled'));
+  clock.step();
+  assert.ok(!main.tail.accepts(PAGES_MAX), 'The checkpoint is not writing yet');
+  versions.close();
+  main.close();
+  clock.drain();
+  assert.equal(versions.trim(), false);
 });
 
 test('a checkpoint writes the tail again after a sync that found the disk full', () => {

@@ -154,6 +154,12 @@ export class FileTail {
     return true;
   }
 
+  /** Call it when the file is closed. A later `trim` then does nothing. */
+  close(): void {
+    this.#file = null;
+    this.#end = 0;
+  }
+
   get #opened(): DiskFile {
     return must(this.#file, () => 'There is no main.db');
   }

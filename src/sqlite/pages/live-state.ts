@@ -258,6 +258,7 @@ export class LiveState implements BaseFile {
   }
 
   close(): void {
+    this.tail.close();
     this.#main?.close();
     this.#unfinished?.log?.close();
   }
