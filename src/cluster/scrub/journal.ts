@@ -12,8 +12,8 @@ const IDENTIFICATION = 'quorlite.json';
 const META = 'meta';
 
 /**
- * The files that only a start reads. A running node has their content in memory, and writes them
- * anew from there. They form one item, whose parts are two names and the numbers of the segments.
+ * The files that a start reads. A running node writes them anew from its memory, and from intact
+ * frames of older entries. They form one item, whose parts are two names and the segments' numbers.
  */
 export class JournalKind implements ScrubKind {
   readonly name: string = 'journal';
