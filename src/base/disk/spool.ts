@@ -21,14 +21,12 @@ interface SpoolFile {
 export class Spool implements Disposable {
   readonly #disk: Disk;
   readonly #prefix: string;
-  readonly #fileBytesMin: number;
   /** Oldest first. */
   readonly #files: SpoolFile[] = [];
   #made = 0;
 
   /** The files are named `PREFIX-NUMBER.tmp`. The owner deletes those that a crash has left. */
-  constructor(disk: Disk, prefix: string, fileBytesMin: number = FULL.bytes) {
-    this.#fileBytesMin = fileBytesMin;
+  constructor(disk: Disk, prefix: string) {
     this.#disk = disk;
     this.#prefix = prefix;
   }
@@ -66,7 +64,7 @@ export class Spool implements Disposable {
   #fileWithRoom(): SpoolFile {
     const newest = this.#files.at(-1);
     const bytes = this.#files.reduce((sum, { size }) => sum + size, 0);
-    const fullBytes = Math.max(this.#fileBytesMin, FULL.share * bytes);
+    const fullBytes = Math.max(FULL.bytes, FULL.share * bytes);
     if (newest !== undefined && newest.size < fullBytes) return newest;
     const path = `${this.#prefix}-${this.#made++}.tmp`;
     const file: SpoolFile = { path, size: 0, pieces: new Set() };
