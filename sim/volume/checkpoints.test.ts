@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 
+import { must } from '../../src/base/pure/assert.ts';
 import { PAGE_BYTES, type StoreRequest } from '../../src/volume/core/protocol.ts';
 import { after, EMPTY_FOLDER, type FileCall, inodeAt } from './folder.ts';
 import { SimulatedKernel } from './kernel.ts';
@@ -65,4 +66,15 @@ test('the main file has what a checkpoint writes: out of order, and other bytes'
     const read = { kind: 'read', handle: write.handle, position: 0, length: content.size } as const;
     assert.equal(Buffer.compare((await kernel.call(read)) as Uint8Array, content.read()), 0);
   }
+});
+
+test('a database that was deleted after a large commit takes its checkpoint', async (t) => {
+  const { kernel, folder, checkpoint } = await filled(t);
+  const writes = checkpoint.filter((call) => call.kind === 'write');
+  const { handle } = must(writes[0], () => 'The checkpoint writes nothing');
+  await kernel.call({ kind: 'remove', path: 'a.db' });
+  for (const write of writes) await kernel.call(write);
+  const { content } = inodeAt(writes.reduce(after, folder), handle);
+  const read = { kind: 'read', handle, position: 0, length: content.size } as const;
+  assert.equal(Buffer.compare((await kernel.call(read)) as Uint8Array, content.read()), 0);
 });
