@@ -314,7 +314,7 @@ test('only the journal of a database bypasses the cache, in all its handles', as
     assert.deepEqual([await flagsOfNew(name), await flagsOfOld(name)], [flags, flags], name);
 });
 
-test('the secret name of a long WAL is found once, and its next open drops the cache', async () => {
+test('the secret name of a long WAL is found once, and no open drops the cache', async () => {
   const mount = new Mount();
   await mount.createDatabase('a.db');
   const { ino, handle } = await mount.create('a.db-wal');
@@ -324,7 +324,8 @@ test('the secret name of a long WAL is found once, and its next open drops the c
   const name = String(mount.cache.onStaging(ino)?.name);
   assert.equal(await flagsOfOpen(), KEEP_CACHE);
   assert.equal(await mount.inoOf(name), ino);
-  assert.deepEqual([await flagsOfOpen(), await flagsOfOpen()], [0, KEEP_CACHE]);
+  // Such a drop would also take the pages of a write that has not reached the mount yet.
+  assert.equal(await flagsOfOpen(), KEEP_CACHE);
   assert.equal((await mount.call('lookup', ROOT, name)).errno, constants.errno.ENOENT);
 });
 

@@ -12,6 +12,7 @@ export const PROGRAM_CHECKS: Readonly<Record<string, string>> = {
   chown: 'chown 1:2 f; test "$(stat -c %u:%g f)" = 1:2',
   cp: 'cp -a d e; test -d e',
   cut: 'test "$(echo a:b:c | cut -d : -f 3)" = c',
+  dd: 'dd iflag=nocache count=0 < f',
   dirname: 'test "$(dirname -- d/f)" = d',
   env: 'env -- a.b=c env | grep -qFx a.b=c',
   findmnt: 'test "$(findmnt -nfo TARGET -T /proc/self)" = /proc',

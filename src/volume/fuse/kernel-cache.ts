@@ -9,9 +9,12 @@
  * - A write to valid pages is not divided. So a WAL that SQLite begins to use again is dropped and
  *   read once. A frame then takes two requests instead of three.
  *
- * A drop waits for the lock of each page, which a waiting call may hold. A thread of the mount that
- * waited so would keep /dev/fuse open after a kill, and that call would never fail. So another
- * process drops the pages, by opening the WAL under a secret name.
+ * A drop must spare the pages of a write that is on its way. The kernel has copied the new bytes
+ * there already, and a read in between would put the old ones back for good. Only `posix_fadvise`
+ * spares such pages, and an `open` without `keepCache` does not.
+ *
+ * Another process does the work, and finds the WAL under a secret name. A thread of the mount that
+ * waited for the mount would keep /dev/fuse open after a kill, so that no waiting call would fail.
  */
 
 import { spawn } from 'node:child_process';
@@ -19,7 +22,6 @@ import { randomUUID } from 'node:crypto';
 
 import { SYSTEM_ENVIRONMENT } from '../../base/system/system-programs.ts';
 import { FileError, type Inode } from '../core/inode.ts';
-import type { ThreadId } from '../core/open-files.ts';
 import { type Attributes, type InodeNumber, ROOT } from '../core/protocol.ts';
 import { companionOf } from '../core/sqlite-format.ts';
 import type { Volume } from '../core/volume.ts';
@@ -31,10 +33,13 @@ const DROPPED_BYTES_MIN = 6_291_456;
 /** A shorter WAL is seldom used again. The checkpoint of a longer one has read most of it. */
 const RELOADED_BYTES = { min: 524_288, max: 33_554_432 };
 
+/** Calls `posix_fadvise` for all of its input. The `dd` of BusyBox refuses, and drops nothing. */
+const DROP = 'dd iflag=nocache count=0';
+
 /** The second lookup fails. The kernel then forgets the name, which would keep a deleted WAL. */
 const SCRIPTS: Readonly<Record<CacheJob['kind'], string>> = {
-  drop: 'true < "$FILE"; [ -e "$FILE" ]',
-  reload: 'cat < "$FILE"; [ -e "$FILE" ]',
+  drop: `${DROP} < "$FILE"; [ -e "$FILE" ]`,
+  reload: `{ ${DROP}; cat; } < "$FILE"; [ -e "$FILE" ]`,
 };
 
 /** What `startCacheJob` does with the WAL that has the secret `name`. Both kinds drop its pages. */
@@ -51,12 +56,8 @@ export class KernelCache {
   readonly #uncached = new WeakSet<Inode>();
   /** The size of each WAL at its last reload. */
   readonly #reloadedBytes = new WeakMap<Inode, number>();
-  #drop:
-    | { readonly kind: 'none' }
-    | { readonly kind: 'wanted'; readonly ino: InodeNumber }
-    | { readonly kind: 'found'; readonly ino: InodeNumber; readonly thread: ThreadId } = {
-    kind: 'none',
-  };
+  /** The WAL that the next lookup of the secret name finds, or null. */
+  #wanted: InodeNumber | null = null;
 
   constructor(volume: Volume) {
     this.#volume = volume;
@@ -71,14 +72,9 @@ export class KernelCache {
     return OPENED.directIo;
   }
 
-  /** Returns the same for an `open`. Without `keepCache`, the kernel drops all pages. */
-  onOpened({ ino, thread }: FuseRequest): number {
-    const drop = this.#drop;
-    if (this.#uncached.has(this.#volume.attributes(ino))) return OPENED.directIo;
-    if (drop.kind !== 'found' || drop.ino !== ino || drop.thread !== thread)
-      return OPENED.keepCache;
-    this.#drop = { kind: 'none' };
-    return 0;
+  /** Returns the same for an `open`. */
+  onOpened(ino: InodeNumber): number {
+    return this.#uncached.has(this.#volume.attributes(ino)) ? OPENED.directIo : OPENED.keepCache;
   }
 
   /** A call on a file stages a commit. Returns a job, if that is worthwhile. */
@@ -102,16 +98,15 @@ export class KernelCache {
   }
 
   /** Answers a lookup that `isOwn`. @throws {FileError} `ENOENT`, but for the first one */
-  lookUp({ thread }: FuseRequest): Attributes {
-    const drop = this.#drop;
-    if (drop.kind !== 'wanted' || this.#volume.pathOf(drop.ino) === null)
-      throw new FileError('ENOENT');
-    this.#drop = { kind: 'found', ino: drop.ino, thread };
-    return this.#volume.lookUpNumber(drop.ino);
+  lookUp(): Attributes {
+    const ino = this.#wanted;
+    this.#wanted = null;
+    if (ino === null || this.#volume.pathOf(ino) === null) throw new FileError('ENOENT');
+    return this.#volume.lookUpNumber(ino);
   }
 
   #begin(kind: CacheJob['kind'], { ino }: Inode): CacheJob {
-    this.#drop = { kind: 'wanted', ino };
+    this.#wanted = ino;
     return { kind, name: this.#name };
   }
 }
@@ -120,7 +115,11 @@ export class KernelCache {
 export function startCacheJob({ kind, name }: CacheJob, root: string): void {
   // Other users can read the arguments of a process, but not its environment.
   const env = { ...SYSTEM_ENVIRONMENT, FILE: `${root}/${name}` };
-  spawn('/bin/sh', ['-c', SCRIPTS[kind]], { stdio: 'ignore', env }).on('error', () => {});
+  try {
+    spawn('/bin/sh', ['-c', SCRIPTS[kind]], { stdio: 'ignore', env }).on('error', () => {});
+  } catch {
+    // `spawn` throws some errors at once, such as a lack of memory.
+  }
 }
 
 function isWal({ home, slot }: Inode): boolean {
