@@ -12,6 +12,8 @@ const test = volumeTests(
   'fusermount3 -V; perl -e 1; test -f /etc/fuse.conf; sqlite3 -version; setpriv --reuid 4321 true',
 );
 
+const CLOEXEC = 0o2000000;
+
 test('without root or a user namespace, fusermount3 mounts, also after a kill', async () => {
   await using machines = await Machines.make(1);
   await addUser(machines);
@@ -43,4 +45,11 @@ test('without root or a user namespace, fusermount3 mounts, also after a kill', 
     grep -c "$PWD.*allow_other" /proc/mounts`;
   assert.equal(await run(reads), '1\n2\n3\n4\n2');
   await assert.rejects(on(`${AS_APP} touch data/stray`), /Permission denied/);
+
+  // Node marks the first 16 descriptors close-on-exec in any case, and six volumes take more.
+  const flags = await on(`${AS_APP} ${QUORLITE} run ${options} $(seq -f '--volume v%g' 4) -- \
+    sh -ec 'cd /proc/$(pgrep -P $PPID -f "mount(-process.ts|.js)")
+      for one in $(find fd -lname /dev/fuse -printf "%f "); do grep ^flags fdinfo/$one; done'`);
+  const closeOnExec = flags.match(/\d+/g)?.map((one) => (Number.parseInt(one, 8) & CLOEXEC) !== 0);
+  assert.deepEqual(closeOnExec, [true, true, true, true, true, true]);
 });

@@ -16,6 +16,9 @@ const RECVMSG: Readonly<Record<string, number>> = { x64: 47, arm64: 212, riscv64
  * Takes that number, the options and the folder of each mount, `--`, and a command. fusermount3
  * demands a writable folder, so a covered one is writable for a moment. The packed values are the
  * structures iovec, msghdr and cmsghdr of a 64-bit system.
+ *
+ * The sockets stay open, so that the descriptors have no gap. Node marks them close-on-exec only up
+ * to a gap, and a child that has /dev/fuse open can wait for a killed mount for ever.
  */
 const SCRIPT = String.raw`
 use Socket;
@@ -39,6 +42,7 @@ while ((my $options = shift) ne '--') {
   syscall($recvmsg + 0, fileno $ours, $message, 0) == 1 or die "recvmsg: $!\n";
   my $device = unpack 'x16 i', $control or die "fusermount3 has sent no descriptor\n";
   push @devices, $device;
+  push @sockets, $ours;
 }
 $ENV{QUORLITE_FUSE_DEVICES} = "@devices";
 exec { $ARGV[0] } @ARGV or die "$ARGV[0]: $!\n"`;
