@@ -67,6 +67,30 @@ export async function stageAfterBatch(scene: BlobScene): Promise<void> {
   await scene.copy();
 }
 
+/** Two commits are too few for a joint batch. The second must not survive without the first. */
+export async function stallFirstCommit(scene: BlobScene): Promise<void> {
+  const joint = await JointScene.start(scene);
+  const stalled = joint.groupOf('one');
+  const { store } = (await scene.copy()).parts;
+  using _stall = intercept(VolumeGroup.prototype, 'commit', (commit) => {
+    return function (this: VolumeGroup, ...asked): Promise<void> {
+      return this.id === stalled ? new Promise(() => {}) : commit.apply(this, asked);
+    };
+  });
+  const committing = scene.run((recording) =>
+    recording.withSqlite((open) => {
+      const connections = [open('one.db'), open('two.db')];
+      const insert = `PRAGMA locking_mode = EXCLUSIVE; ${insertOf({ rows: 1, bytes: 10 })}`;
+      for (const connection of connections) connection.exec(insert);
+      for (const connection of connections) connection.close();
+    }),
+  );
+  await scene.pause(500);
+  store.close();
+  await committing;
+  await scene.copy();
+}
+
 /** Exports, listings and the archive have one moment while a batch is half stored. */
 export async function copyHalfBatch(scene: BlobScene): Promise<void> {
   const joint = await JointScene.start(scene);

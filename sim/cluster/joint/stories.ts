@@ -16,6 +16,7 @@ import {
   restoreHalfBatch,
   restoreMetadata,
   stageAfterBatch,
+  stallFirstCommit,
 } from './scripts.ts';
 
 const THREE: Partial<Plan> = { roles: voters(3), durability: 'fsync' };
@@ -30,6 +31,7 @@ export const JOINT_STORIES: readonly Story[] = [
   storyOf('joint/witness', failOver, WITNESSED, { losses: 3 }),
   storyOf('joint/later-commit', commitAfterBatch, ALONE, { recoveries: 1 }),
   storyOf('joint/later-staging', stageAfterBatch, ALONE, { hasLargeCommits: true }),
+  storyOf('joint/slow-database', stallFirstCommit, { roles: voters(1), proxy: 'gate' }),
   storyOf('joint/copies', copyHalfBatch, ALONE, ARCHIVED),
   storyOf('joint/restores', restoreHalfBatch, ALONE),
   storyOf('joint/restored-cluster', restoreCluster, ALONE, ARCHIVED),

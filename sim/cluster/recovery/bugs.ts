@@ -35,8 +35,7 @@ export const RECOVERY_BUGS: Readonly<Record<string, Bug>> = {
     edits: [['node/recovery/finish.ts', ', ...endLostPeriods(nowMs)', '']],
   },
   'recovery: a volume shows files of a lost period': {
-    story: 'recovery/volume',
-    seed: 3,
+    story: 'recovery/lagging-metadata',
     edits: [['node/recovery/volumes.ts', 'await noteLostPeriod(parts, volume, clockMs);', '']],
   },
   'recovery: a volume keeps the end of each log': {

@@ -3,7 +3,7 @@ import type { Plan } from '../plan.ts';
 import { type Story, variant } from '../story.ts';
 import { tellLaggingSurvivor } from './databases.ts';
 import { tellLateStamp } from './late-stamp.ts';
-import { tellTornVolume } from './volume.ts';
+import { tellLaggingMetadata, tellTornVolume } from './volume.ts';
 
 /** A drop that has expired in the archive would leave its database on the survivor. */
 const THREE: Partial<Plan> = {
@@ -24,6 +24,9 @@ const TORN = { plan: drawPaced, script: tellTornVolume };
 export const RECOVERY_STORIES: readonly Story[] = [
   variant({ plan: drawPaced, script: tellLaggingSurvivor }, 'recovery/databases', THREE),
   variant(TORN, 'recovery/volume', THREE, VOLUME, { hasArchive: false }),
+  variant({ ...TORN, script: tellLaggingMetadata }, 'recovery/lagging-metadata', THREE, VOLUME, {
+    hasArchive: false,
+  }),
   variant(TORN, 'recovery/archived-volume', THREE, VOLUME),
   ...(['upkeep', 'failover'] as const).map((later) =>
     variant(

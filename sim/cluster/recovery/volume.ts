@@ -15,8 +15,17 @@ import { starve } from './starve.ts';
 
 const PROGRAMS = [commit('a.db'), commit('b.db'), commit('job.db'), upload('large')];
 
-/** The script of the stories. */
-export async function tellTornVolume(cluster: Cluster): Promise<void> {
+/** The script of the stories. The survivor lags in random databases. */
+export function tellTornVolume(cluster: Cluster): Promise<void> {
+  return tearVolume(cluster, 'any');
+}
+
+/** The survivor lacks an upload and has all commits after it, which no time may show. */
+export function tellLaggingMetadata(cluster: Cluster): Promise<void> {
+  return tearVolume(cluster, 'metadata');
+}
+
+async function tearVolume(cluster: Cluster, lagging: 'any' | 'metadata'): Promise<void> {
   const { world, bucket } = cluster;
   const draw = world.drawFor('script');
   const application = await startIdle(cluster);
@@ -43,7 +52,10 @@ export async function tellTornVolume(cluster: Cluster): Promise<void> {
   let fromMs = await work();
   world.hasLostEntries = true;
   {
-    using _lag = starve(survivor, () => draw.percent(40));
+    const metadata = copy.parts.store.metadata.id;
+    using _lag = starve(survivor, (id) => (lagging === 'any' ? draw.percent(40) : id === metadata));
+    if (lagging === 'metadata')
+      await runProgram(copy, (recording) => upload('large')(recording, draw));
     if (isArchiveNewer) {
       fromMs = await work();
       await freezeArchive();

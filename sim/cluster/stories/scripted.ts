@@ -158,6 +158,7 @@ export const SCRIPTED_STORIES: readonly Story[] = [
   storyOf('script/cut-off-fsync', cutOffWithFsync, { roles: voters(3), durability: 'fsync' }),
   storyOf('script/stop-standbys', stopStandbys, { roles: voters(3), durability: 'fsync' }),
   storyOf('script/cut-backlog', cutBacklog, { roles: ['voter'], durability: 'fsync' }),
+  storyOf('script/cut-gated-backlog', cutBacklog, { roles: ['voter'], proxy: 'gate' }),
   storyOf('script/become-strict', becomeStrict, { roles: ['voter'], durability: 'fsync' }),
   storyOf('script/write-after-staging', writeAfterStaging, {
     roles: ['voter'],

@@ -214,7 +214,7 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
     edits: [['volume/tables/metadata-table.ts', "['DELETE FROM inode WHERE links = 0'],", '']],
   },
   'volume: commits overlap under the gate': {
-    story: 'volume/writers-gate',
+    story: 'joint/slow-database',
     edits: [[BATCH, 'this.#returned + later.#returned === 0', 'true']],
   },
   'volume: overlapping commits return out of order': {
