@@ -150,7 +150,6 @@ function plain(file: DiskFile): DiskFile {
     write: (bytes, position) => {
       file.write(bytes, position);
     },
-    truncate: (length) => file.truncate(length),
     sync: () => {
       file.sync();
     },

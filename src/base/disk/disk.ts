@@ -40,8 +40,11 @@ export interface DiskFile {
   read(into: Uint8Array, position: number): number;
   /** Writes all of `bytes`. */
   write(bytes: Uint8Array, position: number): void;
-  /** Shortens the file to `length` bytes. After a crash, the rest may be there again. */
-  truncate(length: number): void;
+  /**
+   * Shortens the file to `length` bytes. After a crash, the rest may be there again. Only the file
+   * of a database needs it.
+   */
+  truncate?(length: number): void;
   /** Makes what was written durable before returning (fdatasync). */
   sync(): void;
   /** Like `sync`, but runs in the background and then calls `done`. */

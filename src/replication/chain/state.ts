@@ -115,10 +115,10 @@ export class ChainState {
   readonly told: { leadership: Leadership; recovering: boolean };
 
   constructor(settings: ChainSettings, restored: Restored, start: { random: Random; now: number }) {
-    const { mark, entries, hardState, recovering } = restored;
+    const { mark, entries, hardState, recovering, memory } = restored;
     this.settings = settings;
     this.commit = Math.max(restored.commit, mark.index, recovering ? 0 : restored.applied);
-    this.log = openLog(mark, entries, restored.place);
+    this.log = openLog(mark, entries, memory && { memory, group: settings.group });
     // If part of the log was lost (`recovering`), keep only the entries known to be committed. An
     // uncommitted entry may be obsolete, because the lost part may have contained its replacement.
     if (recovering && this.log.last > this.commit) this.log.truncate(this.commit + 1);

@@ -23,7 +23,7 @@ export class DelayedDisk implements Disk {
       write: (bytes, position) => {
         file.write(bytes, position);
       },
-      truncate: (length) => file.truncate(length),
+      ...(file.truncate && { truncate: file.truncate.bind(file) }),
       sync: () => {
         file.sync();
         Atomics.wait(this.#sleeper, 0, 0, this.#delayMs);

@@ -8,7 +8,7 @@ import type { Config } from './config.ts';
 import type { Leadership, SnapshotMark } from './effects.ts';
 import type { HardState, Index, Term } from './entry.ts';
 import { FollowerReads } from './follower-reads.ts';
-import type { LogPlace } from './log-memory.ts';
+import type { LogMemory } from './log-memory.ts';
 import type { Log } from './log.ts';
 import type { Settings } from './options.ts';
 import { Outbox } from './outbox.ts';
@@ -33,7 +33,7 @@ export interface Restored {
   /** Set if the log on disk is unusable. The first write then replaces it. */
   readonly replacesLog?: true;
   /** Default: the whole log stays in memory. */
-  readonly place?: LogPlace | undefined;
+  readonly memory?: LogMemory | undefined;
   /** Default: none are kept. */
   readonly compacted?: CompactedEntries | undefined;
 }
@@ -238,12 +238,12 @@ export class State {
   readonly told: { leadership: Leadership; config: Config; recovering: boolean };
 
   constructor(settings: Settings, restored: Restored, context: { random: Random; now: number }) {
-    const { mark, entries, hardState } = restored;
+    const { mark, entries, hardState, memory } = restored;
     this.settings = settings;
     this.random = context.random;
     const configs = entries.filter(({ kind }) => kind === 'config');
     this.configs = new ConfigHistory(mark, configs);
-    this.log = openLog(mark, entries, restored.place);
+    this.log = openLog(mark, entries, memory && { memory, group: settings.group });
     this.compacted = restored.compacted ?? NONE_KEPT;
     this.writes = new Writes(this.log.last);
     if (restored.replacesLog === true) this.writes.installed(mark);

@@ -147,10 +147,12 @@ export class FileTail {
     if (!this.isTrimDue || this.#count > 0 || this.#isCheckpointing()) return false;
     const pagesEnd = this.#sums.pageCount * PAGE_BYTES;
     // A write that has failed may not have reached `#end`.
-    const size = this.#opened.size();
+    const file = this.#opened;
+    const size = file.size();
     const end = Math.max(pagesEnd, Math.min(this.#end, size) - bytesMax);
     this.#end = end > pagesEnd ? end : 0;
-    if (end < size) this.#opened.truncate(end);
+    assert(file.truncate !== undefined, () => 'The disk of a database cannot shorten files');
+    if (end < size) file.truncate(end);
     return true;
   }
 

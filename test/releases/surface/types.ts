@@ -23,6 +23,9 @@ const NULLISH = ts.TypeFlags.Null | ts.TypeFlags.Undefined | ts.TypeFlags.Void;
  */
 const INTERNAL_CONSTRUCTORS: ReadonlySet<string> = new Set(['Quorlite', 'Queries', 'LibsqlClient']);
 
+/** An optional input names this class. No release has exported it, or returned an instance. */
+const INTERNAL_CLASS = 'LogMemory';
+
 /** An export path, with the files that declare it in the release and today. */
 export interface Entry {
   readonly name: string;
@@ -169,6 +172,7 @@ class Comparison {
 
   #ofObjects(old: ts.Type, now: ts.Type, given: Maker): readonly string[] {
     const isInstance = ((old.getSymbol()?.flags ?? 0) & ts.SymbolFlags.Class) !== 0;
+    if (isInstance && old.getSymbol()?.name === INTERNAL_CLASS) return [];
     const maker = isInstance ? 'package' : given;
     const [olds, nows] = [this.#members(old), this.#members(now)];
     const changed = [...olds].flatMap(([name, member]) => {

@@ -176,9 +176,8 @@ function makeCore({ group, options, ports, chains }: ReplicaParts, restored: Res
     ...SENDING,
   });
   const memory = ports.journal.logMemory;
-  const place = memory && { memory, group };
   const compacted = ports.missed?.compactedOf(group);
-  const start = [{ ...restored, place, compacted }, ports.random, ports.clock.now()] as const;
+  const start = [{ ...restored, memory, compacted }, ports.random, ports.clock.now()] as const;
   if (!chains.has(group)) return new Raft(settings, ...start);
   const timing = { retryMs: heartbeatIntervalMs, patienceMs: 2 * electionTimeoutMs };
   return new Chain({ ...settings, incarnation, ...timing }, ...start);
