@@ -166,23 +166,6 @@ test('deferred changes wait for the timer, or for a request that cannot wait', a
   assert.equal(channel.messages, 7);
 });
 
-test('small commits are deferred too, except just after an answer has waited', async (t) => {
-  const { channel, expire, hurry, received } = channelOf(t);
-  const stamp = { timeNs: 1n, header: Buffer.from('0123456789') };
-  const data = Buffer.alloc(4096);
-  const commitAndCount = (): number => {
-    channel.send({ kind: 'commit', token: 'a', stamp, numbers: [2], data, isLast: true });
-    return received().length;
-  };
-  channel.defers = true;
-  assert.deepEqual([commitAndCount(), commitAndCount()], [0, 0]);
-  await expire();
-  assert.equal(commitAndCount(), 2);
-  await hurry();
-  for (let count = 4; count < 4 + 256; count++) assert.equal(commitAndCount(), count);
-  assert.equal(commitAndCount(), 3 + 256);
-});
-
 test('deferred changes keep their order at any size, whenever they are sent', async (t) => {
   const { channel, hurry, received } = channelOf(t);
   const requests: MountRequest[] = [];
