@@ -197,6 +197,22 @@ for (const [name, warnings, end] of DRAIN_ENDINGS)
     await closed;
   });
 
+test('a drain that the end of an umount overtakes reports no loss', async () => {
+  const machine = new Machine();
+  const mount = await machine.open({ isGated: true });
+  const settling = machine.hold('settle b');
+  mount.setUsers(machine.users);
+  mount.checkFolders([]);
+  await nextTurn();
+  const durable = machine.hold('durable');
+  await mount.drain();
+  settling.resolve();
+  await mount.closed;
+  durable.reject(new Error('/a was unmounted'));
+  await nextTurn();
+  assert.deepEqual(machine.warnings, []);
+});
+
 test('TenureMount kills users that were starting when it ended', async () => {
   const machine = new Machine();
   const mount = await machine.open();

@@ -267,7 +267,11 @@ export class TenureMount {
   }
 
   async #save(): Promise<void> {
-    await this.durable()?.catch((error: unknown) => this.#reportLoss(error));
+    await this.durable()?.catch((error: unknown) => {
+      // The drain at the end has saved all that had returned. The users were being killed since.
+      const isSaved = this.#drainsAtEnd && this.#isDrained;
+      if (!isSaved) this.#reportLoss(error);
+    });
     await Promise.allSettled([this.#mount.receiveCtimes()]);
     await Promise.allSettled(this.#options.stores.map((store) => store.settled()));
   }
