@@ -1,0 +1,152 @@
+/**
+ * The account of a node's disk. Only this file reads the free space, so two kinds of work cannot
+ * be promised the same bytes. `pure/disk-balance.ts` has the rules.
+ *
+ * Another program can take any room at any time. So a reservation does not keep a write from
+ * failing with `disk-full`, and each writer must survive that.
+ */
+
+import { type DiskBalance, unpromisedBytesOf } from '../pure/disk-balance.ts';
+import { QuorliteError } from '../pure/errors.ts';
+import type { Disk } from './disk.ts';
+import { FREE_BYTES } from './free-space.ts';
+
+const MEBIBYTE = 1024 * 1024;
+
+/** Room that is promised to one piece of work, until it is disposed of. */
+export interface Reservation extends Disposable {
+  /** Call it after each write. The free space now shows those bytes, so the promise shrinks. */
+  onWritten(bytes: number): void;
+}
+
+/** Files that a node may delete to make room. */
+export interface Discardable {
+  /** The least that `makeRoomFor` can free. */
+  readonly reclaimableBytes: number;
+  /** Begins to delete, as if the disk had `bytes` less. @throws {QuorliteError} `disk` */
+  makeRoomFor(bytes: number): void;
+}
+
+const accounts = new WeakMap<Disk, DiskAccount>();
+
+/** Returns the account of a disk. Each node has one `Disk`, and so one account. */
+export function accountOf(disk: Disk): DiskAccount {
+  let account = accounts.get(disk);
+  if (account === undefined) {
+    account = new DiskAccount(disk);
+    accounts.set(disk, account);
+  }
+  return account;
+}
+
+/** Get it from `accountOf`. Whatever measures the disk throws a `QuorliteError` if that fails. */
+export class DiskAccount {
+  readonly #disk: Disk;
+  readonly #debts = new Set<() => number>();
+  readonly #reservations = new Set<() => number>();
+  readonly #discardables = new Set<Discardable>();
+  #markBytes: number = FREE_BYTES.temporary;
+
+  constructor(disk: Disk) {
+    this.#disk = disk;
+  }
+
+  /** See `DiskBalance`. */
+  get owedBytes(): number {
+    return sumOf(this.#debts);
+  }
+
+  /** See `DiskBalance`. */
+  get reservedBytes(): number {
+    return sumOf(this.#reservations);
+  }
+
+  /** Returns what other programs see as free. Use it for figures and for `--keep-free`. */
+  freeBytes(path: string): number {
+    return this.#disk.freeBytes(path);
+  }
+
+  /** Returns the free space that no other work needs. It is negative if the disk is overdrawn. */
+  unpromisedBytes(path: string): number {
+    return unpromisedBytesOf({ ...this.#promises(path), discardableBytes: 0 }, 'new');
+  }
+
+  balance(path: string): DiskBalance {
+    const all = this.#discardables.values();
+    const discardableBytes = all.reduce((sum, one) => sum + one.reclaimableBytes, 0);
+    return { ...this.#promises(path), discardableBytes };
+  }
+
+  /**
+   * Promises `bytes` to new work, such as an upload or a copy. It deletes nothing.
+   *
+   * @throws {QuorliteError} `disk-full` if that would leave too little for the logs
+   */
+  reserve(path: string, bytes: number): Reservation {
+    const availableBytes = Math.max(0, this.unpromisedBytes(path));
+    const neededBytes = bytes + this.#markBytes;
+    if (neededBytes > availableBytes) throw tooLittleSpace({ neededBytes, availableBytes });
+    let leftBytes = bytes;
+    const promise = this.promise(() => leftBytes);
+    return {
+      onWritten: (writtenBytes) => {
+        leftBytes = Math.max(0, leftBytes - writtenBytes);
+      },
+      [Symbol.dispose]: () => promise[Symbol.dispose](),
+    };
+  }
+
+  /** Counts what `leftBytes` returns as reserved. The caller has found the room itself. */
+  promise(leftBytes: () => number): Disposable {
+    return addTo(this.#reservations, () => leftBytes());
+  }
+
+  /** Counts what `leftBytes` returns as owed. Each measurement calls it, so it must be quick. */
+  owe(leftBytes: () => number): Disposable {
+    return addTo(this.#debts, () => leftBytes());
+  }
+
+  /** Adds files that give way. `makeRoomFor` asks them in the order in which they were added. */
+  offer(files: Discardable): Disposable {
+    return addTo(this.#discardables, files);
+  }
+
+  /** Begins to delete what may go. Call it only for `bytes` that this node is about to write. */
+  makeRoomFor(bytes: number): void {
+    const wantedBytes = bytes + this.owedBytes;
+    for (const files of this.#discardables) files.makeRoomFor(wantedBytes);
+  }
+
+  /** Lowers the mark of `reserve` to that of a recovery, until the result is disposed of. */
+  useRoomOfRecovery(): Disposable {
+    this.#markBytes = FREE_BYTES.recovery;
+    return {
+      [Symbol.dispose]: () => {
+        this.#markBytes = FREE_BYTES.temporary;
+      },
+    };
+  }
+
+  #promises(path: string): Omit<DiskBalance, 'discardableBytes'> {
+    const { owedBytes, reservedBytes } = this;
+    return { freeBytes: this.freeBytes(path), owedBytes, reservedBytes };
+  }
+}
+
+function addTo<T>(all: Set<T>, one: T): Disposable {
+  all.add(one);
+  return { [Symbol.dispose]: () => void all.delete(one) };
+}
+
+function sumOf(amounts: ReadonlySet<() => number>): number {
+  let sum = 0;
+  for (const amount of amounts) sum += amount();
+  return sum;
+}
+
+function tooLittleSpace(figures: Record<'neededBytes' | 'availableBytes', number>): QuorliteError {
+  const needed = Math.ceil(figures.neededBytes / MEBIBYTE);
+  const available = Math.floor(figures.availableBytes / MEBIBYTE);
+  const text = `${needed} MiB of free disk space is needed, but only ${available} MiB is available`;
+  return new QuorliteError('disk-full', text);
+}
