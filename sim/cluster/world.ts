@@ -52,6 +52,7 @@ export type Invariant =
   | 'replica'
   | 'reports'
   | 'restored'
+  | 'room'
   | 'running'
   | 'scrub'
   | 'sessions'

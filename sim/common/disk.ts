@@ -61,6 +61,13 @@ export interface TearReport {
   readonly dirtyFiles: number;
 }
 
+/** A limit of a disk's size that writes obey. */
+export interface DiskLimit {
+  readonly freeBytes: number;
+  /** Called before a file grows by `bytes`. Returns how many of them fit. */
+  admit(bytes: number): number;
+}
+
 /** The disk of one machine. */
 export class MachineDisk {
   readonly condition: DiskCondition = {
@@ -73,6 +80,8 @@ export class MachineDisk {
   };
   /** If set, the free space is `bytes` minus the size of the files that count. */
   capacity: { readonly bytes: number; readonly counts: (path: string) => boolean } | null = null;
+  /** If set, it replaces `capacity`, which only changes the figure and lets every write pass. */
+  limit: DiskLimit | null = null;
   /** Whether a fault has changed or deleted a file behind the back of the node. */
   wasDamaged = false;
   readonly events: Events;
@@ -113,10 +122,18 @@ export class MachineDisk {
 
   get freeBytes(): number {
     if (this.condition.full) return 0;
+    if (this.limit !== null) return this.limit.freeBytes;
     if (this.capacity === null) return 1024 ** 4;
     let free = this.capacity.bytes;
     for (const [path, { size }] of this.#names) if (this.capacity.counts(path)) free -= size;
     return Math.max(0, free);
+  }
+
+  /** The size of all files. A file with several names counts once. */
+  get storedBytes(): number {
+    let bytes = 0;
+    for (const { size } of new Set(this.#names.values())) bytes += size;
+    return bytes;
   }
 
   /** Names of all files, sorted. */

@@ -19,7 +19,7 @@ export class MountedDisk implements Disk {
     if (mode === 'existing') return new MountedFile(machine, this.#lifetime, this.#inode(path));
     if (machine.find(path) !== undefined) throw broken(`open ${path}: it exists`);
     if (!machine.hasDirectory(directoryOf(path))) throw broken(`open ${path}: no such directory`);
-    if (machine.condition.full) throw noSpace(`open ${path}`);
+    if (machine.condition.full || machine.limit?.freeBytes === 0) throw noSpace(`open ${path}`);
     const inode = new Inode();
     machine.link(path, inode, this.#lifetime.time);
     return new MountedFile(machine, this.#lifetime, inode);
@@ -129,8 +129,15 @@ class MountedFile implements DiskFile {
       this.#inode.write(bytes.subarray(0, whole), position, this.#when());
       throw broken('write');
     }
-    const grows = position + bytes.length > this.#inode.size;
-    if (grows && this.#machine.condition.full) throw noSpace('write');
+    const growth = position + bytes.length - this.#inode.size;
+    if (growth > 0 && this.#machine.condition.full) throw noSpace('write');
+    const { limit } = this.#machine;
+    const lacking = growth > 0 && limit !== null ? growth - limit.admit(growth) : 0;
+    if (lacking > 0) {
+      const fitting = bytes.subarray(0, Math.max(0, bytes.length - lacking));
+      this.#inode.write(fitting, position, this.#when());
+      throw noSpace('write');
+    }
     this.#inode.write(bytes, position, this.#when());
   }
 

@@ -44,13 +44,18 @@ export class Program implements AsyncDisposable {
     return this.#child.pid ?? 0;
   }
 
+  /** Whether the process has neither exited nor been killed. */
+  get isRunning(): boolean {
+    return this.#child.exitCode === null && this.#child.signalCode === null;
+  }
+
   /** Resolves when standard output matches `pattern`. Rejects if the process exits first. */
   async prints(pattern: RegExp): Promise<RegExpExecArray> {
     const { promise, resolve, reject } = Promise.withResolvers<RegExpExecArray>();
     const look = (): void => {
       const match = pattern.exec(this.stdout);
       if (match !== null) resolve(match);
-      else if (this.#child.exitCode !== null || this.#child.signalCode !== null) {
+      else if (!this.isRunning) {
         reject(new Error(`Exited before printing ${pattern}: ${this.stdout}${this.stderr}`));
       }
     };

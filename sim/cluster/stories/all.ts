@@ -11,6 +11,7 @@ import { CONSISTENT_STORIES } from '../consistent/stories.ts';
 import { CROWDED_STORIES } from '../crowded/story.ts';
 import { DISK_STORIES } from '../disks/story.ts';
 import { FAILOVER_STORIES } from '../failover/stories.ts';
+import { FULL_DISK_STORIES } from '../full-disks/stories.ts';
 import { JOINT_STORIES } from '../joint/stories.ts';
 import { KEEP_FREE_STORIES } from '../keep-free/stories.ts';
 import { MANAGE_STORIES } from '../manage/stories.ts';
@@ -58,6 +59,7 @@ export const STORIES: readonly Story[] = [
   ...CLAIMS_STORIES,
   ...RESCUE_STORIES,
   ...KEEP_FREE_STORIES,
+  ...FULL_DISK_STORIES,
   ...TEAM_STORIES,
   ...SCRIPTED_STORIES,
   ...BACKGROUND_STORIES,

@@ -38,6 +38,8 @@ export class Machines implements AsyncDisposable {
   readonly environments: NodeJS.ProcessEnv[] = [];
   /** The CLI of another release, for each machine's next start. */
   readonly scripts: string[] = [];
+  /** Whether the last machine joins the others as their witness. */
+  hasWitness = false;
   readonly #ports: readonly number[];
   readonly #count: number;
   readonly #advertised: string[] = [];
@@ -88,12 +90,10 @@ export class Machines implements AsyncDisposable {
     command: readonly string[] | null = [process.execPath, 'app.cjs'],
   ): Program {
     const peer = (one: number) => `127.0.0.1:${this.#ports[3 * one + 1]}`;
-    const peers = Array.from(
-      { length: this.#count },
-      (_, one) => this.#advertised[one] ?? peer(one),
-    ).join();
-    const cluster =
-      this.#count === 1 ? [] : ['--join', peers, '--bootstrap-expect', `${this.#count}`];
+    const founders = this.hasWitness ? this.#count - 1 : this.#count;
+    const peers = Array.from({ length: founders }, (_, one) => this.#advertised[one] ?? peer(one));
+    const role = at < founders ? ['--bootstrap-expect', `${founders}`] : ['--role', 'witness'];
+    const cluster = this.#count === 1 ? [] : ['--join', peers.join(), ...role];
     const own = ['--id', `m${at}`, '--http', this.url(at).slice(7), '--peer', peer(at)];
     if (at in this.#advertised) own.push(`--peer-advertise=${this.#advertised[at]}`);
     const env = { ...process.env, ...this.environments[at], PORT: String(this.#ports[3 * at + 2]) };

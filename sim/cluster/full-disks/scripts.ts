@@ -1,0 +1,117 @@
+/** Scripts in which one commit of many entries meets a disk that cannot hold it. */
+
+import { FREE_BYTES } from '../../../src/base/disk/free-space.ts';
+import { must } from '../../../src/base/pure/assert.ts';
+import type { Machine } from '../machine.ts';
+import { ORDERS } from './orders.ts';
+import { BEHIND, type FullScene } from './scene.ts';
+
+/** How a large commit comes to the cluster. */
+export type Route = 'sql' | 'volume';
+
+/** With the weight 32, two copies of this are more than one copy and the room that it leaves. */
+const LARGE_BYTES = 2_600_000;
+
+/** A large commit is ready to begin on the machine that leads its database. */
+interface Prepared {
+  readonly leader: Machine;
+  /** Resolves with whether the commit was acknowledged. */
+  readonly commit: () => Promise<boolean>;
+}
+
+/** A follower has room for one copy of a commit, and not for two. It must get the commit. */
+export async function outgrowFollower(scene: FullScene, route: Route): Promise<void> {
+  const { leader, commit } = await prepare(scene, route);
+  const small = followerOf(scene, leader);
+  scene.diskOf(small).leave(scene.roomForCopy(LARGE_BYTES));
+  await expectCommit(scene, commit);
+  await scene.expectCatchUp(small);
+  await scene.restart([small]);
+  await scene.expectCatchUp(small);
+  await scene.finish();
+}
+
+/** A follower has no room for a commit. It stays behind and says so, until it has that room. */
+export async function leaveFollowerBehind(scene: FullScene, route: Route): Promise<void> {
+  const { leader, commit } = await prepare(scene, route);
+  const small = followerOf(scene, leader);
+  const disk = scene.diskOf(small);
+  disk.leave(FREE_BYTES.temporary);
+  await expectCommit(scene, commit);
+  await expectBehind(scene, small);
+  await scene.restart([small]);
+  await expectBehind(scene, small);
+  await scene.expectWrites(leader);
+  disk.leave(scene.roomForCopy(LARGE_BYTES));
+  await scene.expectCatchUp(small);
+  await scene.finish();
+}
+
+/** The other program takes the room of the leader, or of all nodes, in the middle of a commit. */
+export async function takeRoomMidway(
+  scene: FullScene,
+  { route, from }: { readonly route: Route; readonly from: 'leader' | 'all' },
+): Promise<void> {
+  const { steps, world } = scene;
+  const { leader, commit } = await prepare(scene, route);
+  const follower = followerOf(scene, leader);
+  const victims = from === 'all' ? steps.cluster.members : [leader];
+  const leftBytes = steps.draw.pick([0, 100_000, scene.weight * 400_000]);
+  const taken = steps.awaitMoment<void>('large commit', (onReached) => {
+    scene.diskOf(leader).afterGrowth(steps.draw.between(300_000, LARGE_BYTES), () => {
+      for (const machine of victims) scene.diskOf(machine).leave(leftBytes);
+      onReached();
+    });
+  });
+  const committing = commit();
+  await taken;
+  world.count('full disks: room taken midway');
+  await scene.checkCopies();
+  if (from === 'leader') await scene.expectWrites(follower);
+  await scene.restart([leader]);
+  await scene.checkCopies();
+  await scene.finish(committing);
+}
+
+/** All nodes restart without a free byte, while their logs have commits that they must replay. */
+export async function restartWithoutRoom(scene: FullScene): Promise<void> {
+  const { steps } = scene;
+  for (const route of ['volume', 'sql'] as const)
+    await expectCommit(scene, (await prepare(scene, route, LARGE_BYTES / 3)).commit);
+  for (const disk of scene.disks) disk.takeAll();
+  for (let left = 3; left > 0; left--) {
+    await scene.restart(steps.cluster.members);
+    await steps.pause(2000);
+  }
+  await scene.checkCopies();
+  await scene.finish();
+}
+
+async function prepare(scene: FullScene, route: Route, bytes = LARGE_BYTES): Promise<Prepared> {
+  const { steps, orders } = scene;
+  const leader = await steps.leaderOf(ORDERS);
+  if (route === 'sql') {
+    const commit = async (): Promise<boolean> =>
+      (await orders.writeBulk(leader, 'request', bytes)) === 'done';
+    return { leader, commit };
+  }
+  const holder = must(await scene.hold(leader), () => 'The volume cannot be attached');
+  await steps.expectCommit(holder);
+  return { leader, commit: () => holder.commit(bytes) };
+}
+
+function followerOf({ steps }: FullScene, leader: Machine): Machine {
+  return steps.draw.pick(steps.hosts.filter((one) => one !== leader));
+}
+
+async function expectCommit({ world }: FullScene, commit: Prepared['commit']): Promise<void> {
+  if (!(await commit()))
+    world.violate('room', 'a large commit fails, although a majority has room');
+}
+
+async function expectBehind(scene: FullScene, machine: Machine): Promise<void> {
+  const behind = await scene.checkCopies();
+  if (!behind.includes(machine)) scene.world.violate('room', `${machine.id} is not behind`);
+  else if (!scene.reports(machine, BEHIND))
+    scene.world.violate('room', `${machine.id} is behind, and does not say why`);
+}

@@ -1,0 +1,94 @@
+// Tier: long
+// Guards data: one commit outgrows the disk of a follower.
+
+import assert from 'node:assert/strict';
+
+import { until } from '../cluster/nodes.ts';
+import { BulkWriter } from './bulk-writer.ts';
+import { runHere } from './commands.ts';
+import { HOLDER, MIB, SMALL, SmallSite } from './small-site.ts';
+import { volumeTests } from './volume-test.ts';
+
+const test = volumeTests(import.meta.filename, 'sqlite3 -version');
+
+const COMMIT_MIB = 60;
+
+/** A copy leaves 64 MiB free. The journal and the pages of the commit do not fit together. */
+const ONE_COPY_BYTES = (COMMIT_MIB + 64 + 8) * MIB;
+
+const NO_COPY_BYTES = 70 * MIB;
+
+const BEHIND = 'behind-for-room';
+
+test('a follower gets a commit on a volume in the room of one copy', async () => {
+  await using site = await SmallSite.start({ third: 'voter' });
+  const writer = await BulkWriter.start(site, 'volume');
+  site.leaveFree(SMALL, ONE_COPY_BYTES);
+  assert.equal(await writer.commit(COMMIT_MIB), 'done');
+  await awaitHealing(site, writer);
+  await site.restart(SMALL);
+  await awaitHealing(site, writer);
+});
+
+test('a follower without room for a request is no copy, until its disk holds one', async () => {
+  await using site = await SmallSite.start({ third: 'voter' });
+  const writer = await BulkWriter.start(site, 'sql');
+  const usedBytes = site.usedBytes(SMALL);
+  await leaveBehind(site, writer);
+  site.resize(SMALL, usedBytes + ONE_COPY_BYTES);
+  await awaitHealing(site, writer);
+});
+
+test('a standby without room is no copy, although the witness has what it lacks', async () => {
+  await using site = await SmallSite.start({ third: 'witness' });
+  const writer = await BulkWriter.start(site, 'volume');
+  await leaveBehind(site, writer);
+  site.leaveFree(SMALL, ONE_COPY_BYTES);
+  await awaitHealing(site, writer);
+});
+
+test('a node that release 0.8 has filled starts, and heals by itself', async () => {
+  await using site = await SmallSite.start({ third: 'voter', smallRelease: '0.8' });
+  const writer = await BulkWriter.start(site, 'volume');
+  site.leaveFree(SMALL, ONE_COPY_BYTES);
+  assert.equal(await writer.commit(COMMIT_MIB), 'done');
+  await until(
+    'a full disk',
+    () => site.freeBytes(SMALL) < 4 * MIB || !site.programOf(SMALL).isRunning || null,
+  );
+  await site.restart(SMALL);
+  await awaitHealing(site, writer);
+});
+
+/** The commit succeeds without the small node, which says so before and after a restart. */
+async function leaveBehind(site: SmallSite, writer: BulkWriter): Promise<void> {
+  site.leaveFree(SMALL, NO_COPY_BYTES);
+  assert.equal(await writer.commit(COMMIT_MIB), 'done');
+  await awaitReports(site, writer);
+  await site.restart(SMALL);
+  await awaitReports(site, writer);
+  const { stdout } = await runHere(['status', '--url', site.machines.url(HOLDER)]);
+  assert.doesNotMatch(stdout, /survives the loss of any one node/);
+}
+
+async function awaitReports(site: SmallSite, writer: BulkWriter): Promise<void> {
+  await site.poll(BEHIND, {
+    ask: () => site.problemsOf(SMALL),
+    fits: (kinds) => kinds?.includes(BEHIND) === true,
+  });
+  await site.poll('a report without the node', {
+    ask: () => writer.isCounted(SMALL),
+    fits: (isCounted) => isCounted === false,
+  });
+  assert.equal(await writer.isOn(SMALL), false);
+}
+
+/** The small node has the commit and room for more, without any command. */
+async function awaitHealing(site: SmallSite, writer: BulkWriter): Promise<void> {
+  await writer.awaitCopy(SMALL);
+  await site.poll('the end of the problems', {
+    ask: () => site.problemsOf(SMALL),
+    fits: (kinds) => kinds?.every((kind) => kind !== BEHIND && kind !== 'disk-full') === true,
+  });
+  await site.awaitHealth();
+}

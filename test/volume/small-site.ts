@@ -1,0 +1,213 @@
+/**
+ * Three nodes, each on a disk of its own whose size a test changes. With `RELEASE=0.8`, they run
+ * that release, which shows that a test fails there.
+ */
+
+import assert from 'node:assert/strict';
+import { statfsSync } from 'node:fs';
+
+import { checkout } from '../../scripts/release/checkout.ts';
+import { must } from '../../src/base/pure/assert.ts';
+import type { Problem } from '../../src/base/pure/problems/problem.ts';
+import type { RedundancyReport } from '../../src/base/pure/redundancy.ts';
+import { until } from '../cluster/nodes.ts';
+import { pollAnswer } from '../cluster/poll.ts';
+import { MAIN, type Program } from '../cluster/program.ts';
+import { Machines } from '../cluster/run/machines.ts';
+import { run } from '../fault/isolated.ts';
+import { send } from '../fault/sql.ts';
+import { releaseOf } from '../releases/releases.ts';
+import { IDLE, nextStart, VOLUME } from './volume-test.ts';
+
+/** A mebibyte. */
+export const MIB = 1_048_576;
+
+/** The machine that holds the volume `data`. */
+export const HOLDER = 0;
+
+/** The voter with little memory, so that a commit of a few MiB goes through its temporary files. */
+export const SMALL = 1;
+
+/** The third voter, or the witness. */
+export const THIRD = 2;
+
+/** All machines. */
+export const ALL: readonly number[] = [HOLDER, SMALL, THIRD];
+
+/** Below 1 GiB, a journal has its whole reserve from the start. */
+const DISK_BYTES = 900 * MIB;
+
+/** A request may write an eighth of the memory. */
+const MEMORY = ['640MiB', '192MiB', '192MiB'];
+
+const ANSWER_MS = 10_000;
+
+/** So many polls take a second. */
+const REST_POLLS = 10;
+
+/** The options of `SmallSite.start`. */
+export interface SiteOptions {
+  readonly third: 'voter' | 'witness';
+  /** The release that `SMALL` runs until its first restart. */
+  readonly smallRelease?: string;
+}
+
+/** The nodes and their disks. Each wait fails at once if a node has exited. */
+export class SmallSite implements AsyncDisposable {
+  readonly machines: Machines;
+  /** The machines that have data. */
+  readonly hosts: readonly number[];
+  readonly #script: string;
+
+  constructor(machines: Machines, script: string) {
+    this.machines = machines;
+    this.hosts = machines.hasWitness ? [HOLDER, SMALL] : ALL;
+    this.#script = script;
+  }
+
+  static async start({ third, smallRelease }: SiteOptions): Promise<SmallSite> {
+    await using undo = new AsyncDisposableStack();
+    const script = await scriptOf(process.env['RELEASE']);
+    const smallScript = smallRelease === undefined ? script : await scriptOf(smallRelease);
+    const machines = undo.use(await Machines.make(ALL.length));
+    machines.hasWitness = third === 'witness';
+    const site = new SmallSite(machines, script);
+    for (const at of ALL) {
+      run('mount', '--mkdir', '-t', 'tmpfs', '-o', `size=${DISK_BYTES}`, 'none', site.#diskOf(at));
+      site.#start(at, at === SMALL ? smallScript : script);
+    }
+    await nextStart(machines);
+    await site.awaitHealth();
+    undo.move();
+    return site;
+  }
+
+  programOf(at: number): Program {
+    return must(this.machines.programs[at] ?? undefined, () => `m${at} was killed`);
+  }
+
+  usedBytes(at: number): number {
+    const { blocks, bfree, bsize } = statfsSync(this.#diskOf(at));
+    return (blocks - bfree) * bsize;
+  }
+
+  freeBytes(at: number): number {
+    const { bavail, bsize } = statfsSync(this.#diskOf(at));
+    return bavail * bsize;
+  }
+
+  /** Another program takes or frees room, so that `bytes` are free. */
+  leaveFree(at: number, bytes: number): void {
+    for (;;) {
+      const sizeBytes = this.usedBytes(at) + bytes;
+      try {
+        this.resize(at, sizeBytes);
+        return;
+      } catch (error) {
+        // A disk cannot become smaller than its files, which may have grown meanwhile.
+        if (this.usedBytes(at) + bytes === sizeBytes) throw error;
+      }
+    }
+  }
+
+  resize(at: number, bytes: number): void {
+    run('mount', '-o', `remount,size=${bytes}`, this.#diskOf(at));
+  }
+
+  /** The other program frees all that it has taken. */
+  freeAll(): void {
+    for (const at of ALL) this.resize(at, DISK_BYTES);
+  }
+
+  /** Kills a node, and waits until it answers again. */
+  async restart(at: number): Promise<void> {
+    await this.machines.kill(at);
+    this.#start(at, this.#script);
+    await this.poll(`the start of m${at}`, {
+      ask: () => this.problemsOf(at),
+      fits: (kinds) => kinds !== null,
+    });
+  }
+
+  /** Returns the kinds of a node's problems, or null if it does not answer. */
+  async problemsOf(at: number): Promise<string[] | null> {
+    const status = await this.#get<{ problems: Problem[] }>(at, 'status');
+    return status?.problems.map(({ kind }) => kind) ?? null;
+  }
+
+  redundancyAt(at: number): Promise<RedundancyReport | null> {
+    return this.#get<RedundancyReport>(at, 'redundancy');
+  }
+
+  /** Waits until all data would survive the loss of any node. */
+  async awaitHealth(): Promise<void> {
+    await this.poll('a healthy cluster', {
+      ask: () => this.redundancyAt(HOLDER),
+      fits: (report) =>
+        report?.state === 'healthy' && report.groups.every(({ tolerates }) => tolerates === 1),
+    });
+  }
+
+  /** Waits until the files of a node have grown by `bytes`, or `work` has ended. */
+  async awaitGrowth(at: number, bytes: number, work: Promise<unknown>): Promise<void> {
+    const wantedBytes = this.usedBytes(at) + bytes;
+    const state = { hasEnded: false };
+    void work.finally(() => (state.hasEnded = true));
+    await until('the growth', () => state.hasEnded || this.usedBytes(at) >= wantedBytes || null);
+  }
+
+  /** Waits until the nodes have written what they can: no disk has changed for a second. */
+  async awaitRest(): Promise<void> {
+    const sizes: string[] = [];
+    await this.poll('disks at rest', {
+      ask: () => Promise.resolve(ALL.map((at) => Math.floor(this.usedBytes(at) / MIB)).join()),
+      fits: (now) => sizes.push(now) > REST_POLLS && new Set(sizes.slice(-REST_POLLS)).size === 1,
+    });
+  }
+
+  /** Like `pollAnswer`. A timeout shows the logs of the nodes. */
+  async poll<T>(what: string, { ask, fits }: Parameters<typeof pollAnswer<T>>[1]): Promise<T> {
+    const checked = (): Promise<T> => {
+      this.assertRunning();
+      return ask();
+    };
+    return await pollAnswer(what, { ask: checked, fits }).catch((cause: unknown) => {
+      const logs = ALL.map((at) => {
+        const free = `m${at} has ${Math.floor(this.freeBytes(at) / MIB)} MiB free`;
+        return `${free}:\n${this.machines.programs[at]?.stderr.slice(-2000)}`;
+      });
+      throw new Error(logs.join('\n'), { cause });
+    });
+  }
+
+  /** No node has exited by itself. */
+  assertRunning(): void {
+    for (const [at, program] of this.machines.programs.entries())
+      assert.ok(program?.isRunning !== false, `m${at} has exited: ${program?.stderr.slice(-2000)}`);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.machines[Symbol.asyncDispose]();
+  }
+
+  #start(at: number, script: string): void {
+    const flags = ['--data', 'disk/node', `--memory=${MEMORY[at]}`];
+    this.machines.scripts[at] = script;
+    if (at === HOLDER) this.machines.start(at, [...flags, ...VOLUME], IDLE);
+    else this.machines.start(at, flags, null);
+  }
+
+  #diskOf(at: number): string {
+    return this.machines.path(at, 'disk');
+  }
+
+  async #get<T>(at: number, route: string): Promise<T | null> {
+    const { status, text } = await send(`${this.machines.url(at)}/${route}`, null, ANSWER_MS);
+    return status === 200 ? (JSON.parse(text) as T) : null;
+  }
+}
+
+async function scriptOf(release: string | undefined): Promise<string> {
+  if (release === undefined) return MAIN;
+  return `${await checkout(releaseOf(release).commit)}/dist/cli/main.js`;
+}
