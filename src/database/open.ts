@@ -1,5 +1,6 @@
 import { dirname } from 'node:path';
 
+import { accountOf } from '../base/disk/account.ts';
 import type { Disk } from '../base/disk/disk.ts';
 import type { Clock } from '../base/pure/clock.ts';
 import type { Logger } from '../base/pure/logger.ts';
@@ -10,8 +11,10 @@ import { PageFrames } from '../sqlite/pages/frames.ts';
 import { MainFile } from '../sqlite/pages/main-file.ts';
 import { PageCache } from '../sqlite/pages/page-cache.ts';
 import type { TimeZone } from '../sqlite/wasm/system.ts';
+import { databaseDiskOf } from './machine/database-disk.ts';
 import { DatabaseMachine } from './machine/machine.ts';
 import type { DatabaseMachineOptions } from './machine/options.ts';
+import { LEFT_BY_LEADER_BYTES } from './machine/page-room.ts';
 import type { SharedSqlite } from './state/shared-sqlite.ts';
 import { WorkerPool, type WorkerPoolOptions } from './workers/pool.ts';
 import type { StartThread, ThreadEvents, WorkerThread } from './workers/protocol.ts';
@@ -169,6 +172,10 @@ function machineOn(main: MainFile, options: OpenDatabaseOptions): DatabaseMachin
   const { directory, disk, clock, logger, writeTimeoutMs, sqlite, pool, limits, sql } = options;
   if (sql.pageCache !== null) main.useCache(sql.pageCache);
   const spillPath = sql.spillPath(directory);
+  const account = accountOf(disk);
+  const room = databaseDiskOf(account, directory);
+  // The catalog is small, and a node that lacks it cannot even drop a database.
+  const mayStayBehind = options.reserve !== undefined && options.isInternal !== true;
   return new DatabaseMachine({
     main,
     clock,
@@ -188,7 +195,9 @@ function machineOn(main: MainFile, options: OpenDatabaseOptions): DatabaseMachin
     handOverChanges: options.handOverChanges,
     onSnapshot: options.onSnapshot,
     onDamagedPage: options.onDamagedPage,
-    freeBytes: () => disk.freeBytes(directory),
+    freeBytes: () => account.freeBytes(directory),
+    roomBytes: () => room.leftBytes() - LEFT_BY_LEADER_BYTES,
+    account: mayStayBehind ? account : undefined,
     sqlite,
     makeLongWork: (versions) =>
       longWorkOf(pool, { versions, main, directory: dirname(spillPath), rules: options.rules }),

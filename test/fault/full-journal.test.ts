@@ -14,11 +14,12 @@ import {
   startOnSmallDisks,
   writeRow,
 } from './small-cluster.ts';
-import { isAcknowledged } from './sql.ts';
+import { isAcknowledged, numberIn, read } from './sql.ts';
 
 const file = import.meta.filename;
 /** Enough space for four journal segments, but not for a fifth. */
 const JOURNAL_MIB = 4 * 16 + 4;
+const ROWS_PER_MIB = 4;
 
 /** Puts the journals on small disks that fill up before the log is compacted. */
 const JOURNALS: SmallDisks = {
@@ -61,7 +62,7 @@ isolatedTest({
 
 isolatedTest({
   file,
-  name: 'L6: a follower that cannot write its journal stops, says what to do, and catches up',
+  name: 'L6: a follower whose journal is full stays behind, says so, and catches up',
   own: 'mounts',
   needs: NEEDS,
   scenario: async () => {
@@ -70,17 +71,19 @@ isolatedTest({
     // Node 0 has the small disk, and must be a follower.
     await makeLeader(cluster, 1);
     let rows = 0;
-    while (cluster.exits.length === 0) {
+    for (; rows < JOURNAL_MIB * ROWS_PER_MIB; rows++) {
       const answer = await writeRow(cluster.url(1), rows);
       assert.ok(isAcknowledged(answer), answer.text);
-      rows++;
     }
-    const [exit] = cluster.exits;
-    assert.equal(exit?.id, 'n1');
-    assert.equal(exit?.code, 70);
-    assert.match(exit?.lastLines.join('\n') ?? '', /Cannot continue: .*no space.*Free some.*start/);
+    const isBehind = async () =>
+      (await (await fetch(`${cluster.url(0)}/status`)).text()).includes('behind-for-room');
+    await poll('the follower to report that it is behind', async () => (await isBehind()) || null);
+    assert.equal(await countRows(cluster.url(0)), rows);
     for (const disk of disks) disk.resize(256);
-    await cluster.restart(0);
-    for (const url of cluster.urls) assert.equal(await countRows(url), rows);
+    await poll('the follower to catch up', async () => {
+      const answer = await read(cluster.url(0), 'none', 'SELECT count(*) FROM t');
+      return (numberIn(answer) === rows && !(await isBehind())) || null;
+    });
+    assert.deepEqual(cluster.exits, []);
   },
 });

@@ -45,7 +45,7 @@ export const DISK_BUGS: Readonly<Record<string, Bug>> = {
     edits: [
       [
         'replication/replica/replica.ts',
-        'return this.#isDiskSick && isDispensable(this.core)',
+        'return (this.#isDiskSick || this.room.isShort) && isDispensable(this.core)',
         'return false',
       ],
     ],

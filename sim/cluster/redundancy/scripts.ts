@@ -93,7 +93,7 @@ export async function outgrowWitness(scene: SurvivalScene): Promise<void> {
   witness.start();
   await scene.pause(2 * SILENCE_MS);
   await expectState(scene, 'at-risk');
-  if (!active.lines.some((line) => line.includes(`the disk of the witness ${witness.id}`)))
+  if (!active.lines.some((line) => line.includes(`the disk of ${witness.id} could not keep`)))
     scene.world.violate('survival', `${active.id} has not logged the risk`);
   scene.stop([active]);
   scene.active = draw.pick(standbys);

@@ -61,7 +61,8 @@ export interface RedundancyCause {
   readonly node: NodeId;
   /**
    * - `silent`, `unknown`, `sick`: see `RedundancyNode.state`.
-   * - `no-room`: the witness has dropped entries that a voter lacks. Its disk is full, or damaged.
+   * - `no-room`: its disk has no room for the newest writes, or it is a witness that has dropped
+   *   entries that a voter lacks.
    * - `damaged`: its copy or its log waits for a repair.
    * - `behind`: it lacks acknowledged entries.
    */

@@ -196,7 +196,7 @@ const SINGLE_CAUSES: [string, Surveyed[], Record<string, MemberFacts>, RegExp][]
     'a witness without room',
     [seen('b', [LAGS]), seen('w', [LOW])],
     { a: at(9), b: at(3), w: GAVE_UP },
-    /^error w The loss of a would destroy .* shop: .*disk of the witness w.* 128 MiB are free/,
+    /^error w The loss of a would destroy .* shop: .*disk of w could not keep.* 128 MiB are free/,
   ],
 ];
 

@@ -31,7 +31,7 @@ const CAUSES: Readonly<Record<RedundancyCause['kind'], (node: NodeId) => string>
   silent: (node) => `${node} does not answer`,
   unknown: (node) => `${node} runs release 0.6`,
   sick: (node) => `the disk of ${node} hangs`,
-  'no-room': (node) => `the disk of the witness ${node} could not keep the missing writes`,
+  'no-room': (node) => `the disk of ${node} could not keep the missing writes`,
   damaged: (node) => `the copy on ${node} is damaged`,
   behind: (node) => `${node} is behind`,
 };

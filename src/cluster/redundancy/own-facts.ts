@@ -86,7 +86,7 @@ export class OwnFacts {
     }
     const all = this.#storedGroups();
     for (const [group, hosted] of all) {
-      const stored = storedCopyOf(hosted, this.#parts.node.opened.handoff ?? null);
+      const stored = usableCopyOf(hosted, this.#parts.node.opened.handoff ?? null);
       const damage = damaged.get(group) ?? 0;
       const before = this.#rows.get(group)?.copy ?? null;
       const isResting = hosted.open === null && before?.isLeading === false;
@@ -121,6 +121,13 @@ export class OwnFacts {
 }
 
 type LogFacts = Pick<CopyFacts, 'commitTerm' | 'isLeading' | 'voters'>;
+
+/** A log that its node has no room to apply is no copy. */
+function usableCopyOf(...given: Parameters<typeof storedCopyOf>): StoredCopy {
+  const stored = storedCopyOf(...given);
+  if (given[0].open?.group.replica.room.cannotApply !== true) return stored;
+  return { ...stored, hasState: false, hasGivenUp: true };
+}
 
 function ofGroup({ open, log }: LoggedGroup, commit: Index): LogFacts {
   if (open !== null) return ofReplica(open.group.replica, commit);

@@ -75,7 +75,7 @@ export class Copies {
       else if (error === null) problemsOf(logger).replace(this, []);
       else if (!this.#options.isDamage(error)) this.#onCheckpointFailed(error);
       tell(saved());
-      this.#trim();
+      this.trim();
     });
   }
 
@@ -86,11 +86,11 @@ export class Copies {
     problemsOf(this.#options.logger).raise({ kind: 'checkpoint-failing', ...report }, this);
   }
 
-  /** Gives back the temporary file of the pages that a checkpoint has saved, step by step. */
-  #trim(): void {
+  /** Gives back the disk space of the pages that were saved or dropped, step by step. */
+  trim(): void {
     const { versions, clock, fail } = this.#options;
     try {
-      if (versions.trim()) clock.defer(() => this.#trim());
+      if (versions.trim()) clock.defer(() => this.trim());
     } catch (error) {
       fail(error);
     }

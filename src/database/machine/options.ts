@@ -1,3 +1,4 @@
+import type { DiskAccount } from '../../base/disk/account.ts';
 import type { Caller } from '../../base/pure/caller.ts';
 import type { Clock, Dating } from '../../base/pure/clock.ts';
 import type { QuorliteError } from '../../base/pure/errors.ts';
@@ -36,6 +37,10 @@ export interface DatabaseMachineOptions {
   readonly isInternal?: boolean | undefined;
   /** Returns the free disk space. Default: there is always enough. */
   readonly freeBytes?: () => number;
+  /** Returns how much of that a new transaction may take. Default: all that it needs. */
+  readonly roomBytes?: () => number;
+  /** The account of a serving node. Default: a full disk is fatal while entries are applied. */
+  readonly account?: DiskAccount | undefined;
   /** Default: the disk is never full. */
   readonly reserve?: FullDiskParts['reserve'] | undefined;
   readonly makeLongWork: (versions: PageVersions) => LongWork;

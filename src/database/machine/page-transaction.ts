@@ -83,7 +83,7 @@ class PageTransaction {
     // A mount has got the room for its commit, and cannot take it back.
     const isOfVolume = parts.now().header?.isOfVolume === true;
     this.#changeBytesMax = isOfVolume ? Infinity : parts.fullDisk.changeBytesMax;
-    const freeBytes = (): number => parts.freeBytes?.() ?? Infinity;
+    const freeBytes = (): number => parts.roomBytes?.() ?? Infinity;
     this.#bodies = new PackedBodies(freeBytes, { keepsUnpacked: isOfVolume });
     this.#pageCount = parts.versions.pageCount;
     this.#oldPageCount = this.#pageCount;

@@ -65,7 +65,7 @@ export interface TransactionParts {
   readonly clock: Clock;
   readonly writeTimeoutMs: number;
   readonly limits: () => DatabaseLimits;
-  readonly freeBytes?: () => number;
+  readonly roomBytes?: () => number;
   readonly fullDisk: Pick<FullDiskRules, 'changeBytesMax'>;
   /** Returns the committed PRAGMA values while some entry is uncommitted, and otherwise null. */
   readonly behind: () => number | null;
@@ -176,7 +176,7 @@ export class Transaction {
     { pin, ...context }: WriteContext & Pick<LongWrite, 'continues' | 'earlier'> & { pin: Pin },
     done: (written: Written) => void,
   ): void {
-    const { clock, longWork, onFailure, limits, writeTimeoutMs, freeBytes } = this.#parts;
+    const { clock, longWork, onFailure, limits, writeTimeoutMs, roomBytes } = this.#parts;
     const { maxBytes, statementTimeoutMs, changes } = limits();
     const timeoutMs = Math.max(1, Math.ceil(deadline - clock.now()));
     const { sessions } = this.#parts;
@@ -190,7 +190,7 @@ export class Transaction {
       from,
       statementMs: Math.min(timeoutMs, statementTimeoutMs || writeTimeoutMs),
       maxBytes,
-      freeBytes: freeBytes?.() ?? Infinity,
+      freeBytes: roomBytes?.() ?? Infinity,
       changeBytesMax: this.#changeBytesMax,
       version: pin.version,
       pageCount: pin.pageCount,

@@ -99,7 +99,7 @@ export function stopping(): QuorliteError {
 
 /** Returns the error of a request that only this node could serve, while its disk is sick. */
 export function sickDisk(): QuorliteError {
-  const text = 'store not ready: the disk of this node hangs or is slow. Ask another node';
+  const text = 'store not ready: the disk of this node hangs, is slow or is full. Ask another node';
   return new QuorliteError('not-ready', text);
 }
 

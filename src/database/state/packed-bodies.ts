@@ -1,9 +1,7 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { memoryShare } from '../../base/system/memory.ts';
+import { ChangedPages, SMALL_TRANSACTION_BYTES } from './changed-pages.ts';
 import { type PackedBody, packBody, packBodyThoroughly } from './entry.ts';
-
-/** A node takes writes only while its disk has room for this much. */
-const RESERVED_BYTES = 16_777_216;
 
 /** From this size on, a write saves space wherever it can, to stay within its limits. */
 const THOROUGH_FROM_BYTES = 2_097_152;
@@ -20,7 +18,7 @@ export class PackedBodies {
   readonly #freeBytes: () => number;
   readonly #keepsUnpacked: boolean;
   #bytes = 0;
-  #diskBytes = 0;
+  readonly #pages = new ChangedPages();
 
   /**
    * `freeBytes` returns the free disk space. A small write never asks for it. `keepsUnpacked` saves
@@ -35,23 +33,17 @@ export class PackedBodies {
    * Adds `body`, which the caller must not use afterwards.
    *
    * @throws {QuorliteError} `too-large` if the entries take too much memory; `disk-full`
-   *   if the journal could not take them, which would stop the node
+   *   if the disk could not take them and their checkpoint
    */
   add(body: Uint8Array<ArrayBuffer>): void {
     const packed = this.#bytes < THOROUGH_FROM_BYTES ? packBody(body) : packBodyThoroughly(body);
-    // The disk must hold the entries and the changed pages at the same time.
-    this.#diskBytes += packed.bytes.length + body.length;
-    const freeBytes = this.#diskBytes > RESERVED_BYTES ? this.#freeBytes() : Infinity;
-    if (this.#diskBytes > freeBytes) {
-      const free = `${freeBytes} bytes are free`;
-      const text = `no space left on device for a change this large (${free})`;
-      throw new QuorliteError('disk-full', `${text}; free some space, or split the request`);
-    }
+    this.#pages.add(body);
+    this.#bytes += packed.bytes.length;
+    this.#checkRoom();
     // Free the uncompressed buffer now. The garbage collector does not know how large it is, so it
     // might keep it for a long time.
     const isCompressed = packed.bytes !== body;
     if (isCompressed && !this.#keepsUnpacked) body.buffer.transfer(0);
-    this.#bytes += packed.bytes.length;
     // Every node holds the entries in memory until it has applied them.
     const bytesMax = memoryShare('logOfRequest');
     if (this.#bytes > bytesMax) {
@@ -64,9 +56,18 @@ export class PackedBodies {
   /** Removes all bodies but the last, and returns them. The limits count only later ones. */
   takeEarlier(): PackedBody[] {
     this.#bytes = 0;
-    // Each later body finds its room in what the journal has left.
-    this.#diskBytes = Math.min(this.#diskBytes, RESERVED_BYTES);
+    this.#pages.clear();
     return this.all.splice(0, this.all.length - 1);
+  }
+
+  /** The disk must hold the entries and the changed pages at the same time. */
+  #checkRoom(): void {
+    const diskBytes = this.#bytes + this.#pages.diskBytes(memoryShare('pages'));
+    if (diskBytes <= SMALL_TRANSACTION_BYTES) return;
+    const freeBytes = Math.max(0, this.#freeBytes());
+    if (diskBytes <= freeBytes) return;
+    const text = `no space left on device for a change this large (${freeBytes} bytes are free)`;
+    throw new QuorliteError('disk-full', `${text}; free some space, or split the request`);
   }
 }
 

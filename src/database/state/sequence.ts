@@ -65,6 +65,8 @@ export class Sequence {
   #last: State;
   /** The state after the last entry that completed a transaction. */
   #complete: State;
+  /** The value of `#complete` before the last one. */
+  #earlier: State;
   /** The state after the newest entry, committed or not. */
   #tip: State;
   /** The uncommitted entries that this node created as leader, oldest first. */
@@ -76,6 +78,7 @@ export class Sequence {
   constructor(start: State) {
     this.#last = start;
     this.#complete = start;
+    this.#earlier = start;
     this.#tip = start;
     this.#recent.add(this.#last.index, this.#last.digest);
   }
@@ -123,6 +126,16 @@ export class Sequence {
     this.#last = { ...this.#last, ends: true };
     this.#complete = this.#last;
     this.#tip = this.#last;
+  }
+
+  /** Returns to the end of the last transaction, or of the one before. Later entries come again. */
+  rewind(index: Index): void {
+    const state = this.#complete.index === index ? this.#complete : this.#earlier;
+    assert(state.index === index && this.#own.length === 0, () => `Cannot go back to ${index}`);
+    this.#last = state;
+    this.#complete = state;
+    this.#tip = state;
+    this.#recent.add(state.index, state.digest);
   }
 
   /** Returns the hexadecimal state digest at log index `index`, or null if it is too old. */
@@ -200,7 +213,10 @@ export class Sequence {
 
   #advance(state: State): void {
     this.#last = state;
-    if (state.ends) this.#complete = state;
+    if (state.ends) {
+      this.#earlier = this.#complete;
+      this.#complete = state;
+    }
     this.#recent.add(state.index, state.digest);
   }
 
@@ -250,7 +266,7 @@ class RecentDigests {
     return this.#digests.length + Float64Array.BYTES_PER_ELEMENT * this.#indexes.length;
   }
 
-  /** Records the state digest as of log entry `index`. Indexes must be added in rising order. */
+  /** Records the state digest as of log entry `index`. A lower index hides the higher ones. */
   add(index: Index, digest: string): void {
     const at = this.#next++ % COUNT;
     this.#indexes[at] = index;

@@ -52,6 +52,10 @@ export interface NodeJournal {
   healed(group: GroupId, done: () => void): void;
   /** Discards the group's log. */
   forget(group: GroupId, done: () => void): void;
+  /** See `Journal` for these three. Without them, the journal always has room. */
+  admits?(bytes: number, keptShare: number): boolean;
+  giveUpAfter?(group: GroupId, index: Index): void;
+  shrink?(): void;
 }
 
 /** What tells a data directory from its clones. */

@@ -1,3 +1,4 @@
+import { hasCode, messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { writeCheckpoint, writeDurableMark } from './encode.ts';
 import { FrameWriter } from './frame-writer.ts';
@@ -5,6 +6,13 @@ import type { FrameSource, Ledger } from './ledger.ts';
 import type { CommitHint } from './record.ts';
 import { type OpenSegment, SEGMENT_HEADER_BYTES } from './segment.ts';
 import type { Spares } from './spares.ts';
+
+/** The disk has no room for the next segment. Nothing was written, so the write can be repeated. */
+export class NoSegment extends QuorliteError {
+  constructor(cause: unknown) {
+    super('disk-full', messageOf(cause), { cause });
+  }
+}
 
 /** The end of the journal: the segment that receives frames, and how much of it is durable. */
 export class JournalEnd {
@@ -69,6 +77,15 @@ export class JournalEnd {
     return this.#written;
   }
 
+  /** Returns the largest batch that the present files take, and leave `keptShare` of the last. */
+  roomBytes(keptShare: number): number {
+    const [next, further] = this.#spares.segments;
+    const leftBytes = this.#active.bytes - this.#tail;
+    if (next === undefined) return leftBytes - keptShare * this.#active.bytes;
+    const keptBytes = further === undefined ? keptShare * next.bytes : 0;
+    return Math.max(leftBytes, next.bytes - keptBytes);
+  }
+
   /** Makes the next write begin a new segment. */
   abandonSegment(): void {
     this.#tail = this.#active.bytes;
@@ -80,7 +97,7 @@ export class JournalEnd {
     return this.#tail + writer.finishedBytes > this.#active.bytes;
   }
 
-  /** Writes the frames of `writer`. Returns whether they needed a new segment. */
+  /** Writes the frames of `writer`. Returns whether a segment has begun. @throws {NoSegment} */
   write(writer: FrameWriter): boolean {
     const rolls = this.#tail + writer.finishedBytes > this.#active.bytes;
     if (rolls) this.#roll(writer.finishedBytes);
@@ -156,9 +173,8 @@ export class JournalEnd {
     };
     const writer = this.#ownWriter;
     writeCheckpoint(writer, checkpoint);
+    const next = this.#takeSegment(SEGMENT_HEADER_BYTES + writer.finishedBytes + bytes);
     this.#ledger.setEnd(this.#active.seq, this.#lastSeq);
-    const needed = SEGMENT_HEADER_BYTES + writer.finishedBytes + bytes;
-    const next = this.#spares.take(needed);
     this.#spares.grow(this.#active.bytes);
     this.#active.file.close();
     this.#active = next;
@@ -166,5 +182,16 @@ export class JournalEnd {
     this.#ledger.addSegment(next.seq, next.bytes);
     this.#place(writer, false);
     this.#spares.refill();
+  }
+
+  #takeSegment(bytesMin: number): OpenSegment {
+    try {
+      return this.#spares.take(bytesMin);
+    } catch (error) {
+      if (!hasCode(error, 'disk-full')) throw error;
+      this.#ownWriter.reset();
+      this.#spares.refill();
+      throw new NoSegment(error);
+    }
   }
 }

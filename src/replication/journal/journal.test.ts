@@ -340,7 +340,7 @@ test('L4: frames found only in the page cache are made durable before they are u
   assert.equal(openTestJournal(disk, new TestClock()).groups.get(1)?.entries.length, 3);
 });
 
-test('L6: a full disk is reported early and stops the journal when spares run out', () => {
+test('L6: a full disk is reported early, and the journal waits when spares run out', () => {
   const clock = new TestClock();
   const disk = testDisk(clock);
   const { journal, fatal, space } = openTestJournal(disk, clock, { spares: 2 });
@@ -354,15 +354,56 @@ test('L6: a full disk is reported early and stops the journal when spares run ou
     clock.drain();
   }
   assert.deepEqual(space, [true]);
-  assert.deepEqual(
-    fatal.map(({ code }) => code),
-    ['disk-full'],
-  );
-  assert(acknowledged >= 3);
+  clock.advance(5000);
+  assert(acknowledged >= 3 && acknowledged < 19);
+  assert.equal(journal.admits(1, 0), false);
   disk.capacityBytes = Number.POSITIVE_INFINITY;
+  clock.advance(1100);
+  assert.deepEqual(fatal, []);
+  assert.equal(acknowledged, 19);
   disk.crash(() => true);
   const found = openTestJournal(disk, new TestClock()).groups.get(1);
-  assert.equal(found?.entries.length, acknowledged);
+  assert.equal(found?.entries.length, 19);
+});
+
+test('admits() leaves a part of the last segment while the disk takes no other', () => {
+  const clock = new TestClock();
+  const disk = testDisk(clock);
+  const { journal } = openTestJournal(disk, clock, { spares: 2 });
+  clock.drain();
+  disk.capacityBytes = 0;
+  let count = 0;
+  let acknowledged = 0;
+  while (journal.admits(500, 1 / 2)) {
+    const write = writeOf({ hardState: HARD_STATE, entries: entriesFrom(++count, 1, 1, 500) });
+    journal.append(1, write, () => acknowledged++);
+    journal.flush();
+    clock.drain();
+  }
+  assert.equal(acknowledged, count);
+  assert.equal(journal.status().spares, 0);
+  assert.equal(journal.admits(500, 0), true);
+});
+
+test('giveUpAfter() frees the segments of those entries, and a restart knows of the loss', () => {
+  const clock = new TestClock();
+  const disk = testDisk(clock);
+  const { journal } = openTestJournal(disk, clock);
+  for (let at = 1; at <= 20; at++) {
+    const entries = entriesFrom(at, 1, 1, at === 1 ? 10 : 2500);
+    journal.append(1, writeOf({ hardState: HARD_STATE, entries, commit: at - 1 }), () => {});
+    journal.flush();
+    clock.drain();
+  }
+  const before = journal.status().segments;
+  journal.giveUpAfter(1, 1);
+  journal.flush();
+  clock.drain();
+  assert(before > 3 && journal.status().segments <= 2);
+  disk.crash(() => true);
+  const found = openTestJournal(disk, new TestClock()).groups.get(1);
+  assert.equal(found?.entries.length, 1);
+  assert.match(found?.recovering ?? '', /for lack of disk space/);
 });
 
 test('L6: freed disk space is detected automatically', () => {

@@ -16,12 +16,12 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import { Histogram } from '../../base/pure/histogram.ts';
 import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
 import type { Write } from '../raft/effects.ts';
+import type { Index } from '../raft/entry.ts';
 import type { LogMemory } from '../raft/log-memory.ts';
 import type { RecoveredGroup } from './conclude.ts';
-import { copyForward, pinsLittle, pinsTooMuch } from './copy-forward.ts';
 import { writeChange, writeFrames } from './encode.ts';
 import { FrameWriter } from './frame-writer.ts';
-import type { JournalEnd } from './journal-end.ts';
+import { type JournalEnd, NoSegment } from './journal-end.ts';
 import type { JournalOptions, JournalStatus } from './journal-options.ts';
 import type { Change, Ledger } from './ledger.ts';
 import type { MetaFile } from './meta.ts';
@@ -29,6 +29,7 @@ import { type OpenedJournal, openJournal } from './open-journal.ts';
 import { JournalRenewal } from './renewal.ts';
 import type { RecoveryReport } from './report.ts';
 import { Retirement } from './retirement.ts';
+import { SegmentCollector } from './segment-collector.ts';
 import type { Identity } from './segment.ts';
 import type { Spares } from './spares.ts';
 import { SyncPolicy } from './sync-policy.ts';
@@ -39,6 +40,9 @@ const MANY_ENTRIES = 64;
 
 /** Idle time after which the journal writes a frame that marks all earlier frames as durable. */
 const IDLE_MS = 20;
+
+/** A batch that has found no room for a new segment is tried again after this long. */
+const FULL_RETRY_MS = 1000;
 
 export { JOURNAL_DEFAULTS } from './journal-options.ts';
 export type { JournalOptions, JournalStatus } from './journal-options.ts';
@@ -64,6 +68,7 @@ export class Journal {
   readonly #reader: OpenedJournal['reader'];
   readonly #spares: Spares;
   readonly #retirement: Retirement;
+  readonly #collector: SegmentCollector;
   readonly #policy: SyncPolicy;
   readonly #end: JournalEnd;
   readonly #writer = new FrameWriter();
@@ -74,13 +79,13 @@ export class Journal {
   #state: 'open' | 'failed' | 'closed' = 'open';
   /** True while a sync is in progress or `done` callbacks are running. */
   #busy = false;
-  #isShrinking = false;
   #flushWanted = false;
   #closing = false;
-  /** Whether to look for deletable segments. Set after a compaction or a segment switch. */
-  #collect = true;
   #metaStale = false;
 
+  /** What `admits` has allowed since the last flush. */
+  #admittedBytes = 0;
+  #fullTimer: Timer | null = null;
   #idleTimer: Timer | null = null;
   #activity = 0;
 
@@ -101,6 +106,7 @@ export class Journal {
     this.#retirement = new Retirement({ disk, clock, directory, onFatal });
     const { ledger, meta, spares, end, reader } = opened;
     const parts = { ledger, meta, spares, end, reader, options, writer: this.#writer };
+    this.#collector = new SegmentCollector({ ...parts, retirement: this.#retirement });
     this.renewal = new JournalRenewal({ ...parts, betweenSyncs: this.#betweenSyncs.bind(this) });
   }
 
@@ -141,6 +147,25 @@ export class Journal {
     this.#pending.dones.push(done);
   }
 
+  /**
+   * Whether `bytes` of entries fit. While the disk takes no new segment, they must leave
+   * `keptShare` of the last one.
+   */
+  admits(bytes: number, keptShare: number): boolean {
+    if (!this.#spares.low) return true;
+    const batchBytes = this.#writer.finishedBytes + this.#admittedBytes + bytes;
+    if (batchBytes > this.#end.roomBytes(keptShare)) return false;
+    this.#admittedBytes += bytes;
+    return true;
+  }
+
+  /** Removes the entries of a group after `last`, and records that they were acknowledged. */
+  giveUpAfter(group: GroupId, last: Index): void {
+    this.damaged(group, 'this node has given up log entries, for lack of disk space', () => {});
+    const range = { first: last + 1, last, bytes: 0, offset: 0, commit: 0 };
+    this.#appendChange({ kind: 'entries', group, ...range }, () => this.#collector.shrinkOnce());
+  }
+
   /** Flushes, and calls `done` once all earlier writes are durable. */
   whenDurable(done: () => void): void {
     if (this.#state !== 'open') return;
@@ -169,6 +194,7 @@ export class Journal {
    * flushed automatically. Calling this method from a write's callback only schedules a flush.
    */
   flush(): void {
+    this.#admittedBytes = 0;
     this.#flushWanted = true;
     if (!this.#busy) this.#run();
   }
@@ -182,11 +208,7 @@ export class Journal {
 
   /** For a disk that is short of space: frees the oldest segment, if little of it is needed. */
   shrink(): void {
-    if (this.#spares.ready === 0 || !pinsLittle(this.#ledger, this.#end.active.bytes)) return;
-    this.whenDurable(() => {
-      this.#collect = true;
-      this.#isShrinking = true;
-    });
+    if (this.#collector.mayShrink) this.whenDurable(() => this.#collector.shrinkOnce());
   }
 
   /** See `Spares.lend`. */
@@ -218,6 +240,7 @@ export class Journal {
   close(): void {
     if (this.#state === 'open' && !this.#busy) this.#finish();
     this.syncTimer.close();
+    this.#fullTimer?.cancel();
     this.#idleTimer?.cancel();
     this.#idleTimer = null;
     if (this.#state === 'open') this.#state = 'closed';
@@ -281,6 +304,7 @@ export class Journal {
       }
       this.#syncInline();
     } catch (error) {
+      if (error instanceof NoSegment && !this.#closing) return this.#waitForRoom(flush);
       this.#fail(error);
       return true;
     }
@@ -298,8 +322,16 @@ export class Journal {
     return true;
   }
 
+  /** Keeps a batch for a later attempt. Until then, nothing is acknowledged. */
+  #waitForRoom(flush: Flush): false {
+    this.#pending = flush;
+    this.#flushWanted = true;
+    this.#fullTimer = this.#options.clock.after(FULL_RETRY_MS, () => this.#run());
+    return false;
+  }
+
   #onNewSegment(): void {
-    this.#collect = true;
+    this.#collector.isDue = true;
     this.#metaStale = true;
   }
 
@@ -377,13 +409,13 @@ export class Journal {
         case 'forgotten':
           this.#meta.set(change.group, null);
           this.#metaStale = true;
-          this.#collect = true;
+          this.#collector.isDue = true;
           this.#end.hints.delete(change.group);
           break;
         case 'installed':
         case 'compacted':
         case 'emptied':
-          this.#collect = true;
+          this.#collector.isDue = true;
           break;
         case 'copied':
         case 'recovering':
@@ -397,7 +429,7 @@ export class Journal {
     for (const done of flush.dones) done();
     // Freeing an old segment may require copying its entries, which causes another flush. To avoid
     // an endless cycle, allow copying only after a flush that contained a caller's write.
-    if (this.#collect) this.#collectSegments(flush.dones.length > 0);
+    if (this.#collector.isDue) this.#collectSegments(flush.dones.length > 0);
     if (this.#idleTimer === null) this.#watchIdle();
   }
 
@@ -410,30 +442,10 @@ export class Journal {
     });
   }
 
-  /**
-   * Deletes unneeded segments. If the journal is still too large and `mayCopy` is true, copies the
-   * entries still needed from the oldest segment to the newest, so that the oldest can be deleted.
-   */
   #collectSegments(mayCopy: boolean): void {
     if (this.#state !== 'open') return;
-    this.#collect = !mayCopy; // If copying is not allowed now, check again after the next flush.
-    const ledger = this.#ledger;
-    for (const seq of ledger.segments) {
-      if (seq === this.#end.active.seq || !ledger.isFree(seq)) break;
-      ledger.removeSegment(seq);
-      this.#reader.holdLiveSegment();
-      this.#retirement.add(seq);
-    }
-    if (!mayCopy) return;
-    const shrinks = this.#isShrinking && pinsLittle(ledger, this.#end.active.bytes);
-    this.#isShrinking = false;
-    const { disk, directory, segmentBytes } = this.#options;
-    const oldest = ledger.segments[0];
-    if (oldest === undefined || oldest === this.#end.active.seq) return;
-    if (!shrinks && !pinsTooMuch(ledger, Math.min(segmentBytes, this.#end.active.bytes))) return;
     try {
-      const place = { disk, directory, segment: oldest };
-      if (copyForward(place, ledger, this.#writer, this.#pending.changes)) this.#flushWanted = true;
+      if (this.#collector.collect(mayCopy ? this.#pending.changes : null)) this.#flushWanted = true;
     } catch (error) {
       this.#fail(error);
     }

@@ -1,3 +1,4 @@
+import { accountOf } from '../../base/disk/account.ts';
 import type { Disk, DiskFile } from '../../base/disk/disk.ts';
 import { isOutOfFiles } from '../../base/disk/out-of-files.ts';
 import { must } from '../../base/pure/assert.ts';
@@ -204,6 +205,7 @@ export class Spares {
     const temporary = `${directory}/${segmentName(seq)}.${this.#attempts++}.tmp`;
     try {
       const bytes = this.#segmentBytes();
+      this.#checkRoomOfCheckpoints(bytes);
       const { block, salt } = encodeSegmentHeader(this.#plan(seq, bytes, clock.calendar()));
       const file = disk.open(temporary, 'create');
       this.#making = { seq, temporary, file, bytes, salt, cancelled: false };
@@ -212,6 +214,15 @@ export class Spares {
     } catch (error) {
       this.#failed(error);
     }
+  }
+
+  /** Only checkpoints free the journal, so it must not take their room. */
+  #checkRoomOfCheckpoints(bytes: number): void {
+    const account = accountOf(this.#options.disk);
+    const { owedBytes } = account;
+    if (owedBytes === 0 || account.freeBytes(this.#options.directory) - owedBytes >= bytes) return;
+    account.makeRoomFor(bytes);
+    throw new QuorliteError('disk-full', 'Cannot prepare a segment: checkpoints need the space');
   }
 
   // Fills the new file with zeros. Each event loop turn writes one chunk, in about 0.3 ms.

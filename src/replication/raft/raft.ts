@@ -33,7 +33,7 @@ import {
   readPulses,
 } from './quiet.ts';
 import { leaseValid, registerRead } from './reads.ts';
-import { finishRecovery } from './recovery.ts';
+import { finishRecovery, giveUpAfter } from './recovery.ts';
 import { compact, receiveSnapshot, snapshotStatus } from './snapshot.ts';
 import { type Fitness, type Quiet, type Restored, State } from './state.ts';
 import { type PeerStatus, type RaftStatus, roleOf, statusOf } from './status.ts';
@@ -122,6 +122,11 @@ export class Raft {
   /** Removes log entries up to `index`, which the state machine must have applied durably. */
   compact(index: Index): void {
     compact(this.#state, index);
+  }
+
+  /** Drops the entries after `index`, and treats them as lost; see `recovery.ts`. */
+  giveUpAfter(index: Index): void {
+    giveUpAfter(this.#state, index);
   }
 
   /** Frees the memory and the temporary files of the log, when the group is closed. */

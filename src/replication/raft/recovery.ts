@@ -1,3 +1,4 @@
+import { assert } from '../../base/pure/assert.ts';
 import type { Index } from './entry.ts';
 import type { Append } from './message.ts';
 import { becomeFollower } from './roles.ts';
@@ -19,6 +20,22 @@ export function enterRecovering(state: State): void {
   state.recovering = true;
   state.trusted = state.commit;
   if (state.role.kind !== 'follower') becomeFollower(state, state.term, null);
+}
+
+/**
+ * Removes the entries after `index` on purpose, although they were acknowledged. The state machine
+ * must be at `index`, and no write may be under way.
+ */
+export function giveUpAfter(state: State, index: Index): void {
+  assert(state.writes.isSettled, () => `Cannot give up the entries after ${index} during a write`);
+  state.log.truncate(index + 1);
+  state.configs.truncated(index + 1);
+  state.writes.entriesChanged(index + 1);
+  state.commit = Math.min(state.commit, index);
+  state.applying = Math.min(state.applying, index);
+  state.applied = Math.min(state.applied, index);
+  enterRecovering(state);
+  state.trusted = Math.min(state.trusted, index);
 }
 
 /** Records that the log of a recovering node matches the leader's up to `verified`. */

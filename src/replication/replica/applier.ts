@@ -132,11 +132,19 @@ export class Applier {
     const normal = range.filter(({ kind }) => kind === 'normal');
     if (!this.#machine.apply(normal, through)) {
       this.#paused = true;
-      this.#port.onDamaged();
+      if (this.#machine.room?.isWaiting === true) this.#stayAt(this.#machine.applied, range);
+      else this.#port.onDamaged();
       return;
     }
     this.#applied = through;
     this.#port.onApplied(range, through);
+  }
+
+  /** A machine without room has stopped within `range`, or gone back to before it. */
+  #stayAt(applied: Index, range: readonly Entry[]): void {
+    const taken = range.filter(({ index }) => index <= applied);
+    this.#applied = applied;
+    if (taken.length > 0) this.#port.onApplied(taken, applied);
   }
 }
 

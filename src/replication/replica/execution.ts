@@ -2,6 +2,7 @@ import { assert, must } from '../../base/pure/assert.ts';
 import { NO_BYTES } from '../../base/pure/bytes.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import type { Histogram } from '../../base/pure/histogram.ts';
+import type { Index } from '../raft/entry.ts';
 import type { Core } from './core.ts';
 import { DONE, type Exclusive, type Executed, type Finished, type Machine } from './machine.ts';
 import type { ProposalOutcome, RefusalReason } from './outcome.ts';
@@ -61,8 +62,11 @@ export class Execution {
   readonly #proposals: Proposals;
   readonly #clock: Clock;
   readonly #schedule: () => void;
+  readonly #admitsToLog: (bytes: number) => boolean;
   readonly #writes: Histogram;
   #ready = false;
+  /** Set by `discardForRoom`. Execution begins again once the entry `last` is applied. */
+  #discarded: { readonly last: Index } | null = null;
   #holder: Holder | null = null;
   /** The last log index at the time when the latest batch of commands started to execute. */
   #lastBeforeBatch = 0;
@@ -86,6 +90,8 @@ export class Execution {
     readonly proposals: Proposals;
     readonly clock: Clock;
     readonly schedule: () => void;
+    /** Whether the journal has room for an entry of that size. */
+    readonly admitsToLog: (bytes: number) => boolean;
     /** Records the execution time of each command. */
     readonly writes: Histogram;
   }) {
@@ -94,6 +100,7 @@ export class Execution {
     this.#proposals = options.proposals;
     this.#clock = options.clock;
     this.#schedule = options.schedule;
+    this.#admitsToLog = options.admitsToLog;
     this.#writes = options.writes;
   }
 
@@ -118,15 +125,35 @@ export class Execution {
 
   /** Starts executing commands. Called once the first entry of the leader's term is applied. */
   begin(): void {
+    if (this.#machine.applied < (this.#discarded?.last ?? 0)) return;
+    this.#discarded = null;
     this.#ready = true;
     this.#schedule();
   }
 
   /** Stops executing and discards uncommitted changes. Called when leadership is lost. */
   end(): void {
+    this.#discarded = null;
     if (!this.#ready) return;
     this.#machine.follow();
     this.#stop('the leader changed while the write was being executed');
+  }
+
+  /**
+   * Discards the changes that are not in the log, because the disk has no room for them. The node
+   * then applies its own entries as a follower would, and begins again.
+   */
+  discardForRoom(): void {
+    if (!this.#ready) return;
+    const holder = this.#holder;
+    // A transaction takes effect with its last entry.
+    const isUndone = holder?.kind === 'appending' && holder.next !== null && !holder.isSplit;
+    if (isUndone) this.#holder = null;
+    this.#discarded = { last: this.#core.last };
+    this.#machine.follow();
+    this.#stop('the disk of the leader became full while the write was being executed');
+    if (isUndone) this.#refuse([holder.command], 'disk-full');
+    this.#schedule();
   }
 
   /**
@@ -170,6 +197,7 @@ export class Execution {
   /** Executes queued commands until the time slice is used up. */
   turn(): void {
     if (this.#isYielding) return;
+    if (this.#discarded !== null && this.#core.role === 'leader') this.begin();
     if (this.#holder?.kind === 'appending') this.#append(this.#holder);
     if (this.whenFree !== null && !this.isBusy) {
       this.whenFree();
@@ -181,6 +209,7 @@ export class Execution {
     if (reason !== 'overloaded') this.#isFilled = false;
     if (this.#isFilled) return;
     if (reason !== null) this.#refuse(this.#proposals.take(), reason);
+    else if (this.#machine.room?.isWaiting) this.#refuse(this.#proposals.take(), 'disk-full');
     else if (this.#ready && !this.isBusy) this.#execute(this.#proposals.take());
   }
 
@@ -210,6 +239,11 @@ export class Execution {
     else holder.command.done({ kind: 'unknown', reason });
   }
 
+  /** Why a command has no effect during which execution has stopped. */
+  get #stopReason(): RefusalReason {
+    return this.#discarded === null ? 'stopping' : 'disk-full';
+  }
+
   #refuseForFullDisk(): void {
     const { admitted = [], refused = [] } = Object.groupBy(this.#proposals.take(), (command) =>
       command.fitsFullDisk?.() === true ? 'admitted' : 'refused',
@@ -237,7 +271,7 @@ export class Execution {
     for (const command of pending) {
       count++;
       const executed = command.run === null ? DONE : command.run();
-      const reason = this.#ready ? this.#core.refusal : 'stopping';
+      const reason = this.#ready ? this.#core.refusal : this.#stopReason;
       if (reason !== null) {
         // The state machine failed during the command. No command of this batch will be logged.
         this.#refuse(pending, reason);
@@ -264,9 +298,10 @@ export class Execution {
     // Append this batch's changes to the log before an exclusive command runs.
     if (waiters.length > 0 || this.#machine.hasChanges || this.#mayBeReplaced(now)) {
       const entry = this.#machine.finish();
+      if (!this.#admitsToLog(entry.length)) this.discardForRoom();
       if (!this.#ready) {
-        // The state machine failed to build the entry, so no command of this batch reaches the log.
-        this.#refuse(waiters, 'stopping');
+        // The entry could not be built or stored, so no command of this batch reaches the log.
+        this.#refuse(waiters, this.#stopReason);
         return;
       }
       this.#add(entry, waiters);
@@ -315,6 +350,8 @@ export class Execution {
     this.#isFilled = appending.next !== null;
     if (appending.next !== null && this.#core.refusal === null) {
       const entry = appending.next;
+      const isOverdrawn = this.#machine.room?.isOverdrawn() === true;
+      if (isOverdrawn || !this.#admitsToLog(entry.length)) return this.discardForRoom();
       appending.next = nextOf(appending.entries);
       this.#add(entry, []);
       // A state machine failure in `#add` may have stopped execution.

@@ -35,6 +35,9 @@ export interface Machine {
   /** Whether the commands come from a program that stays, so that more are to be expected. */
   readonly hasResidentWriter?: boolean;
 
+  /** Absent if the state needs no disk space beyond its log. A full disk is then fatal. */
+  readonly room?: MachineRoom | undefined;
+
   /** Whether any command has changed the state since the last call of `finish`. */
   readonly hasChanges: boolean;
 
@@ -56,7 +59,7 @@ export interface Machine {
   /**
    * Applies committed entries and advances `applied` to `through`. `entries` omits no-op and
    * configuration entries. Returns false if the state is damaged; it is then unusable until
-   * `restore` is called.
+   * `restore` is called. It also returns false if it waits for `room`. `applied` may then fall.
    */
   apply(entries: readonly Entry[], through: Index): boolean;
 
@@ -87,8 +90,27 @@ export interface Machine {
   /** Called when corruption is found on disk. Set by the replica. */
   onDamaged: () => void;
 
+  /** Called when the disk lacks room for an entry or a leader's changes. Set by the replica. */
+  onNoRoom?: () => void;
+
   /** Waits for work in progress to end, then closes the files and stops the threads. */
   close(): Promise<void>;
+}
+
+/** How a state machine stays behind on a full disk. What measures may throw a `QuorliteError`. */
+export interface MachineRoom {
+  /** Whether the machine applies nothing until `resume` has succeeded, or `restore`. */
+  readonly isWaiting: boolean;
+  /** What `resume` has last found missing, or 0. */
+  readonly lackingBytes: number;
+  /** The last entry of the last transaction that was applied whole. */
+  readonly completeIndex: Index;
+  /** Whether the unfinished transaction has taken room that checkpoints need. */
+  isOverdrawn(): boolean;
+  /** Ends the wait if the disk has room. Returns whether it has. */
+  resume(): boolean;
+  /** Returns to `completeIndex`, and waits until `logBytes` fit beside the pages. */
+  giveUp(logBytes: number): void;
 }
 
 /** What executing a command in a batch led to. */

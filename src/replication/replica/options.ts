@@ -12,6 +12,10 @@ export interface ReplicaPort {
   /** Queues a consensus message for another member of the group. */
   send(message: CoreMessage): void;
   append(group: GroupId, write: Write, done: () => void): void;
+  /** Whether the journal has room for commands of that size. Default: it has. */
+  admitsToLog?(bytes: number): boolean;
+  /** Called when the replica stays behind for lack of disk space; see `ReplicaRoom`. */
+  onShortage?(): void;
   /** Asks the host to call `Replica.drain` soon, which performs the replica's queued work. */
   schedule(): void;
   /** Stops the node after an error that leaves its disk or its state unreliable. */

@@ -1,5 +1,4 @@
 import { assert } from '../../base/pure/assert.ts';
-import { NO_BYTES } from '../../base/pure/bytes.ts';
 import type { GroupId, NodeId } from '../../base/pure/ids.ts';
 import type { ConfigChange } from '../raft/config.ts';
 import type { Effects, Leadership } from '../raft/effects.ts';
@@ -8,14 +7,16 @@ import type { Raft, TransferOutcome } from '../raft/raft.ts';
 import { AppliedWaits, Applier, LARGE_ENTRY_BYTES } from './applier.ts';
 import { Carry } from './carry.ts';
 import { Compaction } from './compaction.ts';
+import { type ConfigDone, proposeChange } from './config-proposal.ts';
 import { type Core, type CoreMessage, deliver, isDispensable } from './core.ts';
 import { Execution } from './execution.ts';
 import { LeaderChanges } from './leader-changes.ts';
 import type { ReplicaOptions, ReplicaPort } from './options.ts';
-import type { ProposalOutcome, ReadOutcome } from './outcome.ts';
+import type { ReadOutcome } from './outcome.ts';
 import { type Pending, Proposals } from './proposals.ts';
 import { Reads } from './reads.ts';
 import { Repair } from './repair.ts';
+import { ReplicaRoom } from './room.ts';
 
 /** Interval between checks for timed-out requests. */
 const SWEEP_MS = 100;
@@ -30,6 +31,7 @@ export class Replica {
   readonly core: Core;
   /** Installs snapshots, and pauses the replica for them. */
   readonly repair: Repair;
+  readonly room: ReplicaRoom;
   readonly #options: ReplicaOptions;
   readonly #port: ReplicaPort;
   readonly #carry: Carry;
@@ -63,6 +65,7 @@ export class Replica {
     this.#reads = new Reads({ retryMs: options.electionTimeoutMs / 2 });
     machine.onFatal = (error) => port.fatal(error);
     machine.onDamaged = () => this.repair.onDamaged();
+    machine.onNoRoom = () => this.#onShortage();
     this.#carry = new Carry({
       group: options.group,
       send: (message) => port.send(message),
@@ -90,6 +93,7 @@ export class Replica {
       proposals: this.#proposals,
       clock,
       schedule,
+      admitsToLog: (bytes) => port.admitsToLog?.(bytes) !== false,
       writes: measures.writes,
     });
     this.#compaction = new Compaction({ ...options, applied: () => this.applied, schedule });
@@ -101,6 +105,9 @@ export class Replica {
       updateFitness: () => this.#updateFitness(),
       onReplaced: (applied) => this.#onReplaced(applied),
     });
+    const isIntact = (): boolean => this.repair.isIdle;
+    const onShortage = (): void => this.#onShortage();
+    this.room = new ReplicaRoom({ ...options, applier: this.#applier, isIntact, onShortage });
     this.#updateFitness();
   }
 
@@ -243,25 +250,9 @@ export class Replica {
   }
 
   /** Proposes a membership change and calls `done` with the outcome of its log entry. */
-  changeConfig(
-    change: ConfigChange,
-    deadline: number,
-    done: (outcome: ProposalOutcome, detail: string) => void,
-  ): void {
-    const result = this.raft.changeConfig(change);
-    if (!result.ok) {
-      this.#options.clock.defer(() => {
-        done({ kind: 'refused', reason: result.reason, leader: result.leader }, result.detail);
-      });
-      return;
-    }
-    const waiter = {
-      result: NO_BYTES,
-      deadline,
-      done: (outcome: ProposalOutcome): void => done(outcome, ''),
-    };
-    this.#proposals.accepted([waiter], result.first, result.term);
-    this.#wake();
+  changeConfig(change: ConfigChange, deadline: number, done: ConfigDone): void {
+    const parts = { raft: this.raft, proposals: this.#proposals, clock: this.#options.clock };
+    if (proposeChange(parts, { change, deadline, done })) this.#wake();
   }
 
   /** Starts a leadership transfer to node `to`. If `to` is null, Raft chooses a follower. */
@@ -292,14 +283,14 @@ export class Replica {
     this.#port.schedule();
   }
 
-  /** Whether the others go on without this node's sick disk. No request should wait for it. */
+  /** Whether the others go on without this node's sick or full disk. No request should wait. */
   get isLeftBehind(): boolean {
-    return this.#isDiskSick && isDispensable(this.core);
+    return (this.#isDiskSick || this.room.isShort) && isDispensable(this.core);
   }
 
   /** Handles a consensus message from another member. */
   onMessage(message: CoreMessage): void {
-    if (this.isClosed) return;
+    if (this.isClosed || !this.room.admits(message)) return;
     deliver(this.core, message, this.#options.clock.now());
     this.#port.schedule();
   }
@@ -403,6 +394,12 @@ export class Replica {
     this.#reads.close();
   }
 
+  #onShortage(): void {
+    this.#execution.discardForRoom();
+    this.#releaseRequests();
+    if (this.room.isShort) this.#port.onShortage?.();
+  }
+
   /** Lets the requests that wait for a sick disk time out early, so that they can go elsewhere. */
   #releaseRequests(): void {
     if (!this.isLeftBehind) return;
@@ -414,7 +411,8 @@ export class Replica {
   #updateFitness(): void {
     if (this.#isUnfit) this.core.setFitness('unfit');
     else if (this.#isDiskSick) this.core.setFitness('slow');
-    else this.core.setFitness(this.#execution.lacksSpace ? 'limited' : 'fit');
+    else if (this.#execution.lacksSpace || this.room.isShort) this.core.setFitness('limited');
+    else this.core.setFitness('fit');
   }
 
   /** Whether this node has no usable database to execute commands on. */

@@ -21,7 +21,8 @@ const RESERVED_AT = 20;
 const FRACTIONS_AT = 21;
 /** The place of the change counter, which on disk holds the stamp. */
 export const COUNTER_AT = 24;
-const PAGE_COUNT_AT = 28;
+/** See https://www.sqlite.org/fileformat.html#in_header_database_size. */
+export const PAGE_COUNT_AT = 28;
 const FREE_PAGES_AT = 36;
 const SCHEMA_VERSION_AT = 40;
 const SCHEMA_FORMAT_AT = 44;

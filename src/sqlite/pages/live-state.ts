@@ -1,3 +1,4 @@
+import { accountOf } from '../../base/disk/account.ts';
 import type { DiskFile } from '../../base/disk/disk.ts';
 import type { Task } from '../../base/disk/task.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
@@ -286,7 +287,12 @@ export class LiveState implements BaseFile {
     const filePages = isTrimDue ? this.pageCount : Math.floor(this.#main.size() / PAGE_BYTES);
     const unused = filePages - pageCount;
     const logCost = 2 * (changed.length - count) + UNUSED_WEIGHT * unused;
-    return logCost >= pageCount + 2 * count ? 'whole' : 'log';
+    if (logCost < pageCount + 2 * count) return 'log';
+    // The account has counted only the changed pages, and a rewrite can need more.
+    const { disk, path } = this.#directory;
+    const wholeBytes = (pageCount + count) * PAGE_BYTES;
+    const isLarger = pageCount + count > changed.length - count;
+    return isLarger && accountOf(disk).freeBytes(path) < wholeBytes ? 'log' : 'whole';
   }
 
   /**

@@ -5,6 +5,7 @@ import { type BaseFile, DamagedPage, PAGE_BYTES } from './base-file.ts';
 import { BodyReader, isBody } from './body.ts';
 import { CutPages } from './cut-pages.ts';
 import { Draft } from './draft.ts';
+import { PAGE_COUNT_AT } from './first-page.ts';
 import { PageFrames } from './frames.ts';
 import type { SharedContents } from './page-contents.ts';
 import { PAGES_MAX, PageIndex, type SharedIndex, makeIndex } from './page-index.ts';
@@ -13,6 +14,7 @@ import type { Pin } from './pins.ts';
 import { Pruner } from './pruner.ts';
 import { type KeptState, ReaderPin, Readers, type State } from './readers.ts';
 import type { RecentCommits } from './recent-commits.ts';
+import { RewrittenPages } from './rewritten-pages.ts';
 import { WRITER_SETTINGS } from './settings.ts';
 import { type SlotMove, Slots } from './slots.ts';
 import type { PageUsage, PageVersionsOptions } from './versions-options.ts';
@@ -33,12 +35,6 @@ interface Entry extends State {
  * needs a slot in a table of fixed size. This limit keeps snapshots from taking all the slots.
  */
 const KEPT_MAX = 64;
-
-/**
- * Offset of the page count in SQLite's file header; see
- * https://www.sqlite.org/fileformat.html#in_header_database_size.
- */
-const PAGE_COUNT_AT = 28;
 
 /**
  * Holds the recent versions of a database's pages. All other pages are in `main.db`. A version is
@@ -64,6 +60,7 @@ export class PageVersions {
   recent: RecentCommits | null = null;
   readonly share: SharedPages;
   readonly readers: Readers = new Readers();
+  readonly rewritten: RewrittenPages;
   readonly #base: BaseFile;
   readonly #index: PageIndex;
   readonly #slots: Slots;
@@ -91,6 +88,7 @@ export class PageVersions {
     const { base, committed, spillBytesMax, frames = new PageFrames(Infinity) } = options;
     this.#base = base;
     this.#index = new PageIndex(makeIndex());
+    this.rewritten = new RewrittenPages(this, this.#index, base);
     this.#slots = new Slots({ ...options, frames }, this.#index, {
       reclaim: () => this.#reclaim(),
       evict: (slot) => this.#evict(slot),
@@ -243,6 +241,7 @@ export class PageVersions {
       () => `Cannot roll back to version ${version}: version ${committed} is already committed`,
     );
     this.readers.revoke(version + 1, Number.POSITIVE_INFINITY);
+    this.rewritten.forget();
     while (this.#last.version > version) {
       for (const page of this.#entries.pop()?.pages ?? []) {
         this.#pruner.remove(this.#index.head(page));
@@ -374,6 +373,7 @@ export class PageVersions {
     this.onSave?.(this.lastChanges(this.saved));
     this.#cut.forget(version);
     this.saved = version;
+    this.rewritten.forget();
     this.#pruner.observe(this.#committed);
     for (const page of this.#overwritten) {
       const slot = this.#index.find(page, version);
@@ -397,6 +397,7 @@ export class PageVersions {
     }
     this.#entries.length = 0;
     this.recent = null;
+    this.rewritten.forget();
     this.#overwritten.clear();
     this.#cut.forget(Infinity);
     this.saved = committed;
@@ -447,6 +448,7 @@ export class PageVersions {
     let { pageCount } = this.#last;
     const pages: number[] = [];
     release((page, slot) => {
+      this.rewritten.beforeChange(page);
       this.#index.link(slot, version);
       pages.push(page);
       if (page === 1) pageCount = this.#pageCountIn(slot);

@@ -10,6 +10,7 @@ import { handoffOf, type NodePorts } from '../node-ports.ts';
 import { encodePong } from '../pong.ts';
 import { SnapshotTraffic } from '../snapshots/snapshot-traffic.ts';
 import { makeReplica, type ReplicaParts } from './make-replica.ts';
+import { RoomWait } from './room-wait.ts';
 
 /** Events that a group reports to its node. */
 export interface GroupEvents {
@@ -34,6 +35,7 @@ export class Group {
   readonly membership: Membership;
   readonly transfers: Transfers;
   readonly #snapshots: SnapshotTraffic;
+  #roomWait: RoomWait | null = null;
 
   /** Creates the replica and registers it with `host`, which starts running it. */
   constructor(
@@ -71,6 +73,7 @@ export class Group {
           );
           this.#snapshots.repair();
         },
+        onShortage: () => this.#waitForRoom(parts, events),
       },
     });
     this.replica = made.replica;
@@ -111,6 +114,22 @@ export class Group {
   close(): void {
     this.membership.close();
     this.#snapshots.close();
+    this.#roomWait?.close();
+  }
+
+  #waitForRoom(
+    { ports, options, machine }: Pick<ReplicaParts, 'ports' | 'options' | 'machine'>,
+    events: GroupEvents,
+  ): void {
+    if (this.#roomWait?.isOver === false || this.replica.isClosed) return;
+    this.#roomWait = new RoomWait({
+      ...ports,
+      self: options.id,
+      replica: this.replica,
+      machine,
+      askForCopy: (index) => this.#snapshots.askForCopy(index),
+      fatal: (error) => events.fatal(error),
+    });
   }
 
   #onRecovering({ journal, logger }: NodePorts, events: GroupEvents, recovering: boolean): void {

@@ -1,6 +1,6 @@
 import { must } from '../../../base/pure/assert.ts';
 import type { Entry, Index } from '../../raft/entry.ts';
-import type { Machine, SnapshotOutcome, SnapshotView } from '../../replica/machine.ts';
+import type { Machine, MachineRoom, SnapshotOutcome, SnapshotView } from '../../replica/machine.ts';
 
 /** Opens the state machine wrapped by a `LateMachine`. On failure, `done` is never called. */
 export type OpenMachine = (done: (machine: Machine) => void) => void;
@@ -19,6 +19,7 @@ export class LateMachine implements Machine {
   #waiting: ((machine: Machine) => void)[] | null = null;
   #onFatal: (error: Error) => void = () => {};
   #onDamaged: () => void = () => {};
+  #onNoRoom: () => void = () => {};
 
   /** `durable` is the index of the last log entry that the state machine has saved to disk. */
   constructor(durable: Index, open: OpenMachine) {
@@ -58,6 +59,7 @@ export class LateMachine implements Machine {
       this.#machine = machine;
       machine.onFatal = this.#onFatal;
       machine.onDamaged = this.#onDamaged;
+      machine.onNoRoom = this.#onNoRoom;
       // The state machine should reopen at the log index that it last saved. If it does not, its
       // files were modified while it was closed. Report that before any caller uses the data.
       if (machine.applied !== this.durable) this.#onDamaged();
@@ -85,6 +87,10 @@ export class LateMachine implements Machine {
     return this.#machine?.hasUnfinished ?? false;
   }
 
+  get room(): MachineRoom | undefined {
+    return this.#machine?.room;
+  }
+
   get checkpointDelayMs(): number {
     return this.#machine?.checkpointDelayMs ?? 0;
   }
@@ -97,6 +103,11 @@ export class LateMachine implements Machine {
   set onDamaged(report: () => void) {
     this.#onDamaged = report;
     if (this.#machine !== null) this.#machine.onDamaged = report;
+  }
+
+  set onNoRoom(report: () => void) {
+    this.#onNoRoom = report;
+    if (this.#machine !== null) this.#machine.onNoRoom = report;
   }
 
   // The next four methods are called only while the state machine is open.

@@ -8,7 +8,7 @@ import { Scope } from '../../../base/system/scope.ts';
 import type { Machine } from '../../replica/machine.ts';
 import { CLUSTER_GROUP } from '../node-ports.ts';
 
-/** The delay before an open is repeated that found no free file descriptor. */
+/** The delay before an open is repeated that found no free file descriptor, or no room. */
 const RETRY_MS = 250;
 
 /** After each such number of failures, the requests that wait for the group fail. */
@@ -16,7 +16,13 @@ const FAILURES_MAX = 20;
 
 type OnOpened = (error: Error | null, machine: Machine | null) => void;
 
-/** What `Machines` needs while the process has too many open files. */
+/** How often a database has failed to open, and the last reason. */
+interface OpenFailures {
+  readonly failures: number;
+  readonly error: QuorliteError;
+}
+
+/** What `Machines` needs while a database cannot be opened. */
 export interface MachinesPort {
   readonly clock: Clock;
   readonly logger: Logger;
@@ -48,7 +54,8 @@ export class Machines {
 
   /**
    * Opens a group's state machine and calls `done` with it or with the error. Without a free file
-   * descriptor, it tries again, except for the cluster's group, which opens at the node's start.
+   * descriptor or disk space, it tries again, except for the cluster's group, which opens at the
+   * node's start.
    */
   open(group: GroupId, done: OnOpened, failures: number = 0): void {
     const opening = this.#make(group, this.#settled.delete(group)).then(
@@ -60,22 +67,20 @@ export class Machines {
       (cause: unknown) => {
         this.#opening.delete(opening);
         const error = QuorliteError.from(cause, 'disk');
-        if (isOutOfFiles(error) && group !== CLUSTER_GROUP) this.#retry(group, done, failures + 1);
+        const mayPass = isOutOfFiles(error) || error.code === 'disk-full';
+        if (mayPass && group !== CLUSTER_GROUP)
+          this.#retry(group, done, { failures: failures + 1, error });
         else done(error, null);
       },
     );
     this.#opening.add(opening);
   }
 
-  #retry(group: GroupId, done: OnOpened, failures: number): void {
+  #retry(group: GroupId, done: OnOpened, { failures, error }: OpenFailures): void {
     if (this.#scope.isStopped) return;
-    const { logger } = this.#port;
-    const text =
-      'Cannot open a database: the node has too many open files. ' +
-      'Raise the limit (ulimit -n, LimitNOFILE)';
-    problemsOf(logger).raise({ kind: 'open-files', fields: { group } });
-    if (failures % FAILURES_MAX === 0)
-      this.#port.refuse(group, new QuorliteError('overloaded', text));
+    const isFull = error.code === 'disk-full';
+    if (!isFull) problemsOf(this.#port.logger).raise({ kind: 'open-files', fields: { group } });
+    if (failures % FAILURES_MAX === 0) this.#port.refuse(group, isFull ? error : tooManyFiles());
     this.#scope.after(RETRY_MS, () => this.open(group, done, failures));
   }
 
@@ -93,4 +98,11 @@ export class Machines {
     await Promise.all(this.#opening);
     await Promise.all([...this.#open.keys()].map((machine) => this.close(machine)));
   }
+}
+
+function tooManyFiles(): QuorliteError {
+  const text =
+    'Cannot open a database: the node has too many open files. ' +
+    'Raise the limit (ulimit -n, LimitNOFILE)';
+  return new QuorliteError('overloaded', text);
 }

@@ -42,6 +42,7 @@ export interface ReplicaEvents {
   onLeadership(leadership: Leadership): void;
   onSnapshotNeeded(request: SnapshotRequest): void;
   onDamaged(): void;
+  onShortage?(): void;
 }
 
 /** The result of `makeReplica`. `unfinished` is set if a crash interrupted a snapshot install. */
@@ -66,6 +67,12 @@ export interface ReplicaParts {
 
 /** With a smaller window, a write on a slow network would wait for earlier ones to return. */
 const SENDING = { windowMessages: 32, batchesSpares: true };
+
+/**
+ * On a full disk, commands leave this part of the journal's last file. Elections need the rest, and
+ * the catalog must still be able to drop a database.
+ */
+const KEPT_SHARE = { ofDatabases: 3 / 8, ofCatalog: 1 / 8 };
 
 /** Creates this node's replica in a replication group, using the state recovered from disk. */
 export function makeReplica(parts: ReplicaParts): MadeReplica {
@@ -92,6 +99,7 @@ export function makeReplica(parts: ReplicaParts): MadeReplica {
     if (handoff === null || message.kind !== 'append-reply' || message.hint !== null) send(message);
     else handoff.acknowledgements.add(replica, { index: message.index, send: () => send(message) });
   };
+  const keptShare = group === CLUSTER_GROUP ? KEPT_SHARE.ofCatalog : KEPT_SHARE.ofDatabases;
   const replica: Replica = new Replica({
     group,
     core,
@@ -111,6 +119,7 @@ export function makeReplica(parts: ReplicaParts): MadeReplica {
       append: (id, write, done) => {
         journal.append(id, write, done);
       },
+      admitsToLog: (bytes) => journal.admits?.(bytes, keptShare) !== false,
       schedule: () => {
         host.schedule(group);
       },

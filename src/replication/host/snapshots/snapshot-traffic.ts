@@ -152,6 +152,15 @@ export class SnapshotTraffic {
     this.#scope.after(ASK_MS, () => this.repair());
   }
 
+  /** Asks the leader for a snapshot that has at least the entry `index`. */
+  askForCopy(index: Index): void {
+    const { leader } = this.#replica.leadership;
+    if (leader === null || this.#replica.isLeader) return;
+    const body = new ByteWriter(8).u53(index).copy();
+    const question = { group: this.#group, topic: TOPIC.copy, body, timeoutMs: ASK_MS };
+    this.#calls.call(leader, question, () => {});
+  }
+
   close(): void {
     this.#scope.stop();
   }
@@ -184,15 +193,11 @@ export class SnapshotTraffic {
   }
 
   /**
-   * Asks the leader for a snapshot that includes every write this node has applied. With an older
-   * snapshot, clients could read older data than they have already seen.
+   * Asks for a snapshot that includes every write this node has applied. With an older snapshot,
+   * clients could read older data than they have already seen.
    */
   #askForCopy(): void {
-    const { leader } = this.#replica.leadership;
-    if (leader === null || this.#replica.isLeader) return;
-    const body = new ByteWriter(8).u53(this.#lastCommand()).copy();
-    const question = { group: this.#group, topic: TOPIC.copy, body, timeoutMs: ASK_MS };
-    this.#calls.call(leader, question, () => {});
+    this.askForCopy(this.#lastCommand());
   }
 
   /**

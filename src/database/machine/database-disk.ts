@@ -1,0 +1,24 @@
+import type { DiskAccount } from '../../base/disk/account.ts';
+import { FREE_BYTES } from '../../base/disk/free-space.ts';
+import { verdictOn } from '../../base/pure/disk-balance.ts';
+import type { DatabaseDisk } from './page-room.ts';
+
+/** Returns the account as the database in `directory` uses it, for work that a log has accepted. */
+export function databaseDiskOf(account: DiskAccount, directory: string): DatabaseDisk {
+  const leftBytes = (): number => account.freeBytes(directory) - account.owedBytes;
+  return {
+    leftBytes: () => {
+      const bytes = leftBytes();
+      if (bytes >= FREE_BYTES.temporary) return bytes;
+      // The free space does not show what checkpoints are about to write.
+      account.makeRoomFor(0);
+      return leftBytes();
+    },
+    lackOf: (bytes) => {
+      const request = { work: 'accepted', bytes, markBytes: 0 } as const;
+      const verdict = verdictOn(request, account.balance(directory));
+      if (verdict.kind === 'fits after discarding') account.makeRoomFor(bytes);
+      return verdict.kind === 'fits' ? 0 : verdict.lackingBytes;
+    },
+  };
+}

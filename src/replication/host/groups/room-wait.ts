@@ -1,0 +1,141 @@
+/**
+ * Leads a replica out of a lack of disk space. The replica goes on as soon as there is room.
+ *
+ * A transaction takes its size twice: in the journal, and in pages. A snapshot takes it once. So a
+ * replica that is stuck in a large transaction gives up those entries, and asks for a snapshot.
+ * That is safe only if a majority of the other voters has applied more than the replica has, and
+ * all that its log holds. Of several replicas that give up, the one that has applied the most then
+ * relies on none of the others. A witness does not count, because it may have dropped the entries.
+ */
+
+import { NO_BYTES } from '../../../base/pure/bytes.ts';
+import { QuorliteError } from '../../../base/pure/errors.ts';
+import type { NodeId } from '../../../base/pure/ids.ts';
+import { problemsOf } from '../../../base/pure/problems/list.ts';
+import { Scope } from '../../../base/system/scope.ts';
+import { isWitnessIn } from '../../raft/config.ts';
+import type { Index } from '../../raft/entry.ts';
+import { hasQuorum } from '../../raft/quorum.ts';
+import type { Machine } from '../../replica/machine.ts';
+import type { Replica } from '../../replica/replica.ts';
+import { TOPIC } from '../../replica/topics.ts';
+import type { NodePorts } from '../node-ports.ts';
+import { decodePong } from '../pong.ts';
+
+const LOOK_MS = 250;
+
+/** A shorter lack often ends by itself, through a checkpoint or the deletion of history. */
+const PATIENCE_MS = 3000;
+
+/** The other nodes are asked this often, for their positions or for a snapshot. */
+const ASK_MS = 2000;
+
+/** A shorter end of the log frees no file of the journal, and is not worth a snapshot. */
+const GIVEN_UP_BYTES_MIN = 16_777_216;
+
+const MEBIBYTE = 1_048_576;
+
+/** What a `RoomWait` uses. */
+export interface RoomWaitParts extends Pick<
+  NodePorts,
+  'clock' | 'logger' | 'calls' | 'journal' | 'stateGuard'
+> {
+  readonly self: NodeId;
+  readonly replica: Replica;
+  readonly machine: Pick<Machine, 'room'>;
+  /** Asks the leader for a snapshot that has at least the entry `index`. */
+  readonly askForCopy: (index: Index) => void;
+  readonly fatal: (error: Error) => void;
+}
+
+/** One shortage of one replica, from its beginning to its end. */
+export class RoomWait {
+  readonly #parts: RoomWaitParts;
+  readonly #scope: Scope;
+  readonly #beganAt: number;
+  /** What each other voter has last said that it has applied. */
+  readonly #applied = new Map<NodeId, Index>();
+  #askAt = 0;
+  #hasGivenUp = false;
+
+  constructor(parts: RoomWaitParts) {
+    this.#parts = parts;
+    this.#scope = new Scope(parts);
+    this.#beganAt = parts.clock.now();
+    this.#scope.onStop(() => problemsOf(parts.logger).replace(this, []));
+    this.#scope.every(LOOK_MS, () => this.#look());
+  }
+
+  get isOver(): boolean {
+    return this.#scope.isStopped;
+  }
+
+  close(): void {
+    this.#scope.stop();
+  }
+
+  #look(): void {
+    const { clock, replica, journal, stateGuard, fatal } = this.#parts;
+    try {
+      replica.room.retry();
+    } catch (error) {
+      return fatal(QuorliteError.from(error, 'disk'));
+    }
+    if (!replica.room.isShort) return this.close();
+    stateGuard?.().onNoRoom(replica.group);
+    const now = clock.now();
+    if (now - this.#beganAt < PATIENCE_MS) return;
+    this.#report();
+    // The journal deletes its files only in order, and older ones precede those that were freed.
+    if (this.#hasGivenUp) journal.shrink?.();
+    else this.#giveUpIfSafe();
+    if (now < this.#askAt) return;
+    this.#askAt = now + ASK_MS;
+    if (this.#hasGivenUp) this.#parts.askForCopy(replica.applied + 1);
+    else if (this.#mayGiveUp) this.#askVoters();
+  }
+
+  get #mayGiveUp(): boolean {
+    const { replica, journal } = this.#parts;
+    if (replica.isChain || replica.isLeader || journal.giveUpAfter === undefined) return false;
+    return (replica.room.unfinished?.bytes ?? 0) >= GIVEN_UP_BYTES_MIN;
+  }
+
+  #askVoters(): void {
+    const { calls, replica, self } = this.#parts;
+    const { config } = replica.core;
+    const question = { group: replica.group, topic: TOPIC.ping, body: NO_BYTES, timeoutMs: ASK_MS };
+    this.#applied.clear();
+    for (const { id } of config.members) {
+      if (id === self || isWitnessIn(config, id)) continue;
+      calls.call(id, question, (result) => {
+        const appliedIndex = result.ok ? decodePong(result.body).appliedIndex : undefined;
+        if (appliedIndex !== undefined) this.#applied.set(id, appliedIndex);
+      });
+    }
+  }
+
+  #giveUpIfSafe(): void {
+    const { replica, journal, logger } = this.#parts;
+    const { core, group, room } = replica;
+    const { unfinished } = room;
+    if (unfinished === null || !this.#mayGiveUp || !core.isSettled) return;
+    const needed = Math.max(core.last, replica.applied + 1);
+    if (!hasQuorum(core.config, (id) => (this.#applied.get(id) ?? 0) >= needed)) return;
+    const text = 'This node lacks the disk space for a large transaction, and will take a snapshot';
+    logger.warn?.(text, { group, bytes: unfinished.bytes });
+    journal.giveUpAfter?.(group, unfinished.after);
+    room.giveUp(unfinished);
+    journal.flush();
+    this.#hasGivenUp = true;
+  }
+
+  #report(): void {
+    const { logger, machine, replica } = this.#parts;
+    const { group } = replica;
+    const mebibytes = Math.ceil((machine.room?.lackingBytes ?? 0) / MEBIBYTE);
+    const lack = mebibytes > 0 ? `lacks ${mebibytes} MiB` : 'has no room';
+    const message = `This node stays behind, because its disk ${lack} for the newest writes`;
+    problemsOf(logger).raise({ kind: 'behind-for-room', message, fields: { group } }, this);
+  }
+}

@@ -1,0 +1,107 @@
+/**
+ * A replica takes only what its disk has room for, and otherwise stays behind. The journal must
+ * hold an entry before the log takes it, and the state machine decides which entries it can apply.
+ * `host/groups/room-wait.ts` leads a replica out of a shortage.
+ */
+
+import { must } from '../../base/pure/assert.ts';
+import type { Entry, Index } from '../raft/entry.ts';
+import type { Applier } from './applier.ts';
+import type { CoreMessage } from './core.ts';
+import type { ReplicaOptions, ReplicaPort } from './options.ts';
+
+/** The parts of a replica that `ReplicaRoom` uses. */
+export interface ReplicaRoomParts extends Pick<ReplicaOptions, 'core' | 'machine'> {
+  readonly port: Pick<ReplicaPort, 'admitsToLog' | 'schedule'>;
+  readonly applier: Applier;
+  /** Whether the state is intact, and no snapshot is about to replace it. */
+  readonly isIntact: () => boolean;
+  readonly onShortage: () => void;
+}
+
+/** The entries at the end of a log of which no transaction has been applied whole. */
+export interface UnfinishedEntries {
+  /** The last entry before them. */
+  readonly after: Index;
+  readonly bytes: number;
+}
+
+/** Whether one replica keeps up with its group, as far as disk space decides that. */
+export class ReplicaRoom {
+  readonly #parts: ReplicaRoomParts;
+  /** The size of the append that the journal has refused. */
+  #refused: { readonly bytes: number } | null = null;
+
+  constructor(parts: ReplicaRoomParts) {
+    this.#parts = parts;
+  }
+
+  /** Whether the replica's data stands still, for lack of room. */
+  get isShort(): boolean {
+    return this.#refused !== null || this.cannotApply;
+  }
+
+  /** Whether the state machine waits for room. The log may then be whole, but it is no copy. */
+  get cannotApply(): boolean {
+    return this.#parts.machine.room?.isWaiting === true;
+  }
+
+  /** Returns null if the state machine has applied all that it can of the log. */
+  get unfinished(): UnfinishedEntries | null {
+    const { core, machine, isIntact } = this.#parts;
+    const { room } = machine;
+    if (room === undefined || !isIntact()) return null;
+    if (!room.isWaiting && machine.hasUnfinished !== true) return null;
+    const after = room.completeIndex;
+    if (after < core.first - 1 || after >= core.last) return null;
+    return { after, bytes: core.logBytes(after) };
+  }
+
+  /** Whether the core may get a message. A leader repeats the entries that get no reply. */
+  admits(message: CoreMessage): boolean {
+    if (message.kind !== 'append' && message.kind !== 'forward') return true;
+    const { entries } = message;
+    // A reply to a bare probe would make the leader send a whole window in vain.
+    if (entries.length === 0) return !this.isShort;
+    const bytes = commandBytesOf(entries);
+    // A new leader needs its first entry on a majority before it serves reads.
+    if (bytes === 0) return true;
+    if (this.cannotApply) return false;
+    if (this.#parts.port.admitsToLog?.(bytes) !== false) {
+      this.#refused = null;
+      return true;
+    }
+    this.#refused = { bytes };
+    this.#parts.onShortage();
+    return false;
+  }
+
+  /** Goes on as far as the disk has room again. @throws {QuorliteError} `disk` */
+  retry(): void {
+    const { machine, applier, port, isIntact } = this.#parts;
+    const refused = this.#refused;
+    if (refused !== null && port.admitsToLog?.(refused.bytes) !== false) this.#refused = null;
+    if (this.cannotApply && isIntact() && machine.room?.resume() === true)
+      applier.resume(machine.applied);
+    port.schedule();
+  }
+
+  /**
+   * Removes the `unfinished` entries from the memory and the state. The journal must already have
+   * been told, and a majority of the other voters must have applied them.
+   */
+  giveUp({ after, bytes }: UnfinishedEntries): void {
+    const { core, machine, applier, port } = this.#parts;
+    must(machine.room, () => 'Only a state machine that counts its room gives up').giveUp(bytes);
+    must(core.protocol === 'raft' ? core : null, () => 'A chain keeps its log').giveUpAfter(after);
+    this.#refused = null;
+    applier.resume(after);
+    port.schedule();
+  }
+}
+
+function commandBytesOf(entries: readonly Entry[]): number {
+  let bytes = 0;
+  for (const { kind, data } of entries) if (kind === 'normal') bytes += data.length;
+  return bytes;
+}
