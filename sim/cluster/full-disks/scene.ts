@@ -15,6 +15,7 @@ import { must } from '../../../src/base/pure/assert.ts';
 import { problemsOf } from '../../../src/base/pure/problems/list.ts';
 import type { RedundancyReport } from '../../../src/base/pure/redundancy.ts';
 import { volumeOf } from '../../../src/cluster/catalog/volume-rules.ts';
+import type { DatabaseStatus } from '../../../src/database/requests/request.ts';
 import { checkAtRest } from '../at-rest.ts';
 import type { Holder } from '../attach/holder.ts';
 import type { AttachScene } from '../attach/scene.ts';
@@ -209,26 +210,27 @@ export class FullScene {
     const ids = this.orders.acknowledged;
     const indexes = new Map<string, number>();
     for (const machine of this.steps.hosts)
-      for (const [name, index] of await this.#appliedBy(machine))
-        indexes.set(name, Math.max(index, indexes.get(name) ?? 0));
+      for (const [name, { changedIndex }] of await this.#statusesOf(machine))
+        indexes.set(name, Math.max(changedIndex, indexes.get(name) ?? 0));
     return { ids, indexes };
   }
 
   async #hasApplied(machine: Machine, indexes: Progress['indexes']): Promise<boolean> {
-    const own = await this.#appliedBy(machine);
-    return [...indexes].every(([name, index]) => (own.get(name) ?? 0) >= index);
+    const own = await this.#statusesOf(machine);
+    return [...indexes].every(([name, index]) => (own.get(name)?.appliedIndex ?? 0) >= index);
   }
 
-  async #appliedBy(machine: Machine): Promise<Progress['indexes']> {
-    const indexes = new Map<string, number>();
+  /** Returns the status of each database of the volume that a node can read. */
+  async #statusesOf(machine: Machine): Promise<Map<string, DatabaseStatus>> {
+    const statuses = new Map<string, DatabaseStatus>();
     await machine.ask(async ({ db, node: { databases } }) => {
       for (const { name } of databases.known().filter((one) => volumeOf(one) === FILES)) {
         // The status of a sleeping database has no index.
         await db.database(name).query('SELECT count(*) FROM sqlite_schema', [], { level: 'none' });
-        indexes.set(name, (await databases.find(name)).status().changedIndex);
+        statuses.set(name, (await databases.find(name)).status());
       }
     });
-    return indexes;
+    return statuses;
   }
 
   async #reportOf(machine: Machine): Promise<RedundancyReport | null> {

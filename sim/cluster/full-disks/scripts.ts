@@ -36,7 +36,8 @@ export async function leaveFollowerBehind(scene: FullScene, route: Route): Promi
   const { leader, commit } = await prepare(scene, route);
   const small = followerOf(scene, leader);
   const disk = scene.diskOf(small);
-  disk.leave(FREE_BYTES.temporary);
+  // With the weight 1, the journal takes the commit, and its pages do not fit. With more, neither does.
+  disk.leave(Math.min(scene.weight * 2 * LARGE_BYTES, FREE_BYTES.temporary));
   await expectCommit(scene, commit);
   await expectBehind(scene, small);
   await scene.restart([small]);

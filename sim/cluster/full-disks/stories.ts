@@ -44,6 +44,13 @@ export const FULL_DISK_STORIES: readonly Story[] = [
     (scene) => leaveFollowerBehind(scene, 'sql'),
     WITNESSED,
   ),
+  storyOf('full-disks/unapplied', EXACT, (scene) => leaveFollowerBehind(scene, 'volume')),
+  storyOf(
+    'full-disks/unapplied-witness',
+    EXACT,
+    (scene) => leaveFollowerBehind(scene, 'sql'),
+    WITNESSED,
+  ),
   storyOf('full-disks/restart', EXACT, restartWithoutRoom),
 ];
 

@@ -40,6 +40,17 @@ export const EXPECTED_COUNTS: readonly ExpectedCounts[] = [
     some: ['crawl of all', 'crawl of application', 'hang of leader'],
   },
   { stories: 'failover/', some: ['failover: grace 0', 'failover: grace 1'] },
+  {
+    stories: 'full-disks/',
+    some: [
+      'full disks: history kept',
+      'full disks: load done',
+      'full disks: nodes behind',
+      'full disks: volume changes',
+      'full disks: write disk-full',
+      'full disks: writes without room',
+    ],
+  },
   { stories: 'keep-free/', some: ['given way'] },
   {
     stories: 'manage,manage/backups,manage/races,manage/guards,manage/copied-files,manage/witness',
