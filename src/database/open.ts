@@ -123,6 +123,7 @@ export interface OpenDatabaseOptions {
   readonly makeRecorder?: DatabaseMachineOptions['makeRecorder'];
   readonly admitChange?: DatabaseMachineOptions['admitChange'];
   readonly refusalOfBlobs?: DatabaseMachineOptions['refusalOfBlobs'];
+  readonly refusalOfSize?: DatabaseMachineOptions['refusalOfSize'];
   readonly handOverChanges?: DatabaseMachineOptions['handOverChanges'];
   readonly onSnapshot?: DatabaseMachineOptions['onSnapshot'];
   readonly onDamagedPage?: DatabaseMachineOptions['onDamagedPage'];
@@ -192,6 +193,7 @@ function machineOn(main: MainFile, options: OpenDatabaseOptions): DatabaseMachin
     makeRecorder: options.makeRecorder,
     admitChange: options.admitChange,
     refusalOfBlobs: options.refusalOfBlobs,
+    refusalOfSize: options.refusalOfSize,
     handOverChanges: options.handOverChanges,
     onSnapshot: options.onSnapshot,
     onDamagedPage: options.onDamagedPage,

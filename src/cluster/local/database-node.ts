@@ -50,6 +50,7 @@ import { DatabaseRules } from './database-rules.ts';
 import { followFreeLine } from './follow-free-line.ts';
 import { askGrpcAddress, tellGrpcAddress } from './grpc-address.ts';
 import { importInitial } from './initial-file.ts';
+import { answerRoom, refusalOfVoters } from './majority-room.ts';
 import { storedDataOf } from './node-logs.ts';
 import { type NodeOptions, REPLACE_AFTER_MS } from './node-options.ts';
 import { databaseStatus } from './node-status.ts';
@@ -137,6 +138,7 @@ export class DatabaseNode {
     this.#inherited = new Set([...logs, ...storage.directory.groups]);
     node.host.groups.wakes.onRefused = (id, error) => this.#held.get(id)?.refuseWaiting(error);
     tellGrpcAddress(node.calls, options.grpcAddress ?? '');
+    answerRoom(node);
   }
 
   /**
@@ -179,7 +181,9 @@ export class DatabaseNode {
         const refusalOfBlobs = (field: Uint8Array) => opened().blobs.refusalOf(group, field);
         const reserve = () => reserveOf(opened().opened);
         const rules = opened().rules.of(group);
-        const given = { ...place, ...common, ...past, limits, rules, reserve, refusalOfBlobs };
+        const refusalOfSize = (bytes: number) => refusalOfVoters(opened().opened, { group, bytes });
+        const checks = { limits, rules, reserve, refusalOfBlobs, refusalOfSize };
+        const given = { ...place, ...common, ...past, ...checks };
         const machine = await openDatabase({ ...given, isInternal: group === CLUSTER_GROUP });
         machines.set(group, machine);
         return machine;

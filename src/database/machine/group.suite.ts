@@ -1,6 +1,7 @@
 /** Test helpers that run several state machines on one shared log, without a consensus protocol. */
 import assert from 'node:assert/strict';
 
+import { accountOf } from '../../base/disk/account.ts';
 import type { MemoryDisk } from '../../base/disk/memory-disk.ts';
 import { must } from '../../base/pure/assert.ts';
 import { NO_BYTES } from '../../base/pure/bytes.ts';
@@ -107,6 +108,7 @@ export interface TestNodeOptions {
   readonly writeTimeoutMs: number;
   readonly functions: FunctionsFile;
   readonly isInternal: boolean;
+  readonly mayStayBehind: boolean;
   /** The thread of the default runner. Default: one of its own. */
   readonly thread: RunnerThread;
   /** Creates the runner for long jobs. By default, jobs wait until the test calls `work.run()`. */
@@ -146,6 +148,7 @@ export class TestNode {
       writeTimeoutMs,
       limits: () => this.limits,
       isInternal: given.isInternal,
+      account: given.mayStayBehind === true ? accountOf(disk) : undefined,
       sqlite: new SharedSqlite({ functions: given.functions ?? null }),
       makeLongWork: (versions) =>
         given.makeLongWork?.(versions, main) ?? this.#hold(versions, main),

@@ -54,6 +54,8 @@ export interface DatabaseMachineOptions {
   readonly onDamagedPage?: (() => void) | undefined;
   /** Returns why a request with these uses of blobs cannot run yet, or null. */
   readonly refusalOfBlobs?: ((field: Uint8Array) => QuorliteError | null) | undefined;
+  /** Returns why the others cannot take a write that needs `bytes` of each disk, or null. */
+  readonly refusalOfSize?: ((bytes: number) => Promise<QuorliteError | null>) | undefined;
   /** See `KeptChangesOptions`. */
   readonly handOverChanges?: (() => void) | undefined;
 }

@@ -19,6 +19,7 @@ import type { DatabaseLimits } from '../../sqlite/request/database-settings.ts';
 import { encodeWork } from '../../sqlite/request/encode.ts';
 import { ENDED, keptIdOf, withKeptId } from '../../sqlite/request/kept-temporary.ts';
 import { takeSession, withSession } from '../../sqlite/request/session-state.ts';
+import { SMALL_TRANSACTION_BYTES } from '../state/changed-pages.ts';
 import type { LocalSqlite } from '../state/local-sqlite.ts';
 import {
   type EarlierRequest,
@@ -66,6 +67,8 @@ export interface TransactionParts {
   readonly writeTimeoutMs: number;
   readonly limits: () => DatabaseLimits;
   readonly roomBytes?: () => number;
+  /** See `DatabaseMachineOptions`. */
+  readonly refusalOfSize?: ((bytes: number) => Promise<QuorliteError | null>) | undefined;
   readonly fullDisk: Pick<FullDiskRules, 'changeBytesMax'>;
   /** Returns the committed PRAGMA values while some entry is uncommitted, and otherwise null. */
   readonly behind: () => number | null;
@@ -201,12 +204,17 @@ export class Transaction {
       if (written.transaction !== 'open') this.#end();
       done(written);
     };
+    const accept = (written: Written): void => {
+      const { temporary } = written;
+      if (temporary === undefined || this.#place.kind === 'ended') answer(written);
+      else answer(withNextId(written, work, sessions.keep(id, temporary, work)));
+    };
     const cancel = longWork.write(job, timeoutMs, {
-      resolve: (written) => {
-        const { temporary } = written;
-        if (temporary === undefined || this.#place.kind === 'ended') answer(written);
-        else answer(withNextId(written, work, sessions.keep(id, temporary, work)));
-      },
+      resolve: (written) =>
+        this.#askOthers(written, (refusal) => {
+          if (refusal === null) accept(written);
+          else answer(failedWrite(job, refusal));
+        }),
       reject: (error) => {
         onFailure(error);
         const written = failedWrite(job, error);
@@ -216,6 +224,17 @@ export class Transaction {
       },
     });
     if (leavesOpen(job)) caller?.onDisconnect(cancel);
+  }
+
+  /** Finds out whether the other nodes have room for a write. A small one is answered at once. */
+  #askOthers({ diskBytes = 0 }: Written, done: (refusal: QuorliteError | null) => void): void {
+    const { refusalOfSize } = this.#parts;
+    if (refusalOfSize === undefined || diskBytes <= SMALL_TRANSACTION_BYTES) return done(null);
+    void refusalOfSize(diskBytes).then((refusal) => {
+      // The worker's cache has the changes. An abandoned transaction has told it so already.
+      if (refusal !== null && this.#place.kind !== 'ended') this.#parts.term++;
+      done(refusal);
+    });
   }
 
   #end(): void {

@@ -220,9 +220,9 @@ export class LongRunner {
       if (writer.changedBytes > job.changeBytesMax) throw tooLargeForFullDisk(job.changeBytesMax);
       const rows = job.recordsRows ? this.#takeRows() : null;
       const parts = writer.bodies(this.#thread.options.entryBytes);
-      const bodies = pack(parts, job.freeBytes, onExecuted);
+      const { all: bodies, diskBytes } = pack(parts, job.freeBytes, onExecuted);
       this.#end();
-      return { ...written, bodies, rows, temporary, transaction: 'none' };
+      return { ...written, bodies, diskBytes, rows, temporary, transaction: 'none' };
     } catch (error) {
       this.rollBack();
       throw error;
@@ -353,13 +353,13 @@ function pack(
   parts: Iterable<Uint8Array<ArrayBuffer>>,
   freeBytes: number,
   onMore: () => void,
-): PackedBody[] {
+): PackedBodies {
   const bodies = new PackedBodies(() => freeBytes);
   for (const body of parts) {
     if (bodies.all.length === 1) onMore();
     bodies.add(body);
   }
-  return bodies.all;
+  return bodies;
 }
 
 /**

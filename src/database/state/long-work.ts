@@ -36,15 +36,15 @@ export interface LongWrite extends Omit<LongRead, 'kind' | 'at' | 'channel'> {
   readonly version: number;
   readonly pageCount: number;
   /**
-   * A counter that grows each time this node loses leadership. When it changes, the worker discards
-   * its cached pages, which may hold changes that were never committed.
+   * A counter that grows each time this node discards changes. The worker then discards its cached
+   * pages, which may hold changes that were never committed.
    */
   readonly term: number;
   /** The time of the last entry. It keeps 'now' from small steps back. */
   readonly clockMs: number;
   /** Maximum size of the database; 0 means no limit. */
   readonly maxBytes: number;
-  /** The free disk space before the write. */
+  /** The disk space that the write may take. */
   readonly freeBytes: number;
   /** See `FullDiskRules.changeBytesMax`. */
   readonly changeBytesMax: number;
@@ -87,6 +87,8 @@ export interface Written {
    * thread ran the write, and so holds its changes.
    */
   readonly bodies: readonly PackedBody[] | null;
+  /** What `bodies` and their checkpoint take of each disk, if a worker has made them. */
+  readonly diskBytes?: number;
   /** The changed rows, in order, or null if they were not recorded. */
   readonly rows: readonly PackedBody[] | null;
   /** Where to resume the request after applying these changes, or null if it is finished. */

@@ -60,9 +60,13 @@ export class PackedBodies {
     return this.all.splice(0, this.all.length - 1);
   }
 
-  /** The disk must hold the entries and the changed pages at the same time. */
+  /** A disk must hold the entries and the changed pages at the same time. */
+  get diskBytes(): number {
+    return this.#bytes + this.#pages.diskBytes(memoryShare('pages'));
+  }
+
   #checkRoom(): void {
-    const diskBytes = this.#bytes + this.#pages.diskBytes(memoryShare('pages'));
+    const { diskBytes } = this;
     if (diskBytes <= SMALL_TRANSACTION_BYTES) return;
     const freeBytes = Math.max(0, this.#freeBytes());
     if (diskBytes <= freeBytes) return;

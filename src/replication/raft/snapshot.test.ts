@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { must } from '../../base/pure/assert.ts';
 import { Cluster, configOf, logOf } from './testing/cluster.suite.ts';
 import { emptyImage } from './testing/member.suite.ts';
 import type { Member } from './testing/member.suite.ts';
@@ -334,4 +335,18 @@ test('connectionOpened() probes a peer with an unknown log instead of sending a 
   cluster.run(200);
   assert.deepEqual(cluster.get('n2').wantedSnapshots, []);
   assert.equal(cluster.get('n1').raft.last, cluster.get('n2').raft.last);
+});
+
+test('after giveUpAfter(), a node counts for nothing until a snapshot has replaced its log', () => {
+  const cluster = Cluster.of(3);
+  cluster.elect('n1');
+  cluster.propose('n1', 'a', 'b', 'c');
+  cluster.run(50);
+  const { raft } = cluster.get('n2');
+  const { last } = raft;
+  const mark = must(raft.markAt(last), () => 'No mark');
+  raft.giveUpAfter(last - 2);
+  assert.deepEqual([raft.last, raft.commit, raft.status().recovering], [last - 2, last - 2, true]);
+  assert.equal(raft.snapshotReceived(mark), true);
+  assert.deepEqual(raft.takeEffects()?.write?.installed, mark);
 });

@@ -122,6 +122,8 @@ export const TOPIC = {
   departureCheck: 161,
   /** Asks a node whether it lacks the disk space to keep up. */
   lacksRoom: 162,
+  /** Asks a node how large a transaction its disk could take. */
+  transactionRoom: 163,
   /** Carries the application's proxied connections. It uses the channel for bulk data. */
   proxy: 32_800,
   /** A one-way chain replication message that carries no log entries. */
