@@ -73,8 +73,10 @@ export class PageRoom {
 
   /** Whether the unfinished transaction is large, and has taken room that checkpoints need. */
   isOverdrawn(): boolean {
-    if (this.#pages.count * PAGE_BYTES <= SMALL_TRANSACTION_BYTES) return false;
-    return this.#parts.disk.leftBytes() < LEFT_BYTES;
+    const { disk, memoryBytes } = this.#parts;
+    const smallBytes = Math.min(SMALL_TRANSACTION_BYTES, memoryBytes);
+    if (this.#pages.count * PAGE_BYTES <= smallBytes) return false;
+    return disk.leftBytes() < LEFT_BYTES;
   }
 
   /** Call it when a transaction has ended or was discarded, or a snapshot replaces the state. */

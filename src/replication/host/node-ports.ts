@@ -52,7 +52,8 @@ export interface NodeJournal {
   healed(group: GroupId, done: () => void): void;
   /** Discards the group's log. */
   forget(group: GroupId, done: () => void): void;
-  /** See `Journal` for these three. Without them, the journal always has room. */
+  /** See `Journal` for these four. Without them, the journal always has room. */
+  readonly segmentBytes?: number;
   admits?(bytes: number, keptShare: number): boolean;
   giveUpAfter?(group: GroupId, index: Index): void;
   shrink?(): void;

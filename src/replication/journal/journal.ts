@@ -62,6 +62,7 @@ export class Journal {
   readonly syncTimer: SyncTimer;
   readonly renewal: JournalRenewal;
   readonly logMemory: LogMemory;
+  readonly segmentBytes: number;
   readonly #options: JournalOptions;
   readonly #ledger: Ledger;
   readonly #meta: MetaFile;
@@ -93,6 +94,7 @@ export class Journal {
   constructor(options: JournalOptions, opened: OpenedJournal) {
     this.#options = options;
     this.syncTimer = new SyncTimer(options.clock);
+    this.segmentBytes = options.segmentBytes;
     this.#identity = options.identity;
     this.#ledger = opened.ledger;
     this.logMemory = opened.logMemory;

@@ -30,9 +30,6 @@ const PATIENCE_MS = 3000;
 /** The other nodes are asked this often, for their positions or for a snapshot. */
 const ASK_MS = 2000;
 
-/** A shorter end of the log frees no file of the journal, and is not worth a snapshot. */
-const GIVEN_UP_BYTES_MIN = 16_777_216;
-
 const MEBIBYTE = 1_048_576;
 
 /** What a `RoomWait` uses. */
@@ -97,8 +94,9 @@ export class RoomWait {
 
   get #mayGiveUp(): boolean {
     const { replica, journal } = this.#parts;
-    if (replica.isChain || replica.isLeader || journal.giveUpAfter === undefined) return false;
-    return (replica.room.unfinished?.bytes ?? 0) >= GIVEN_UP_BYTES_MIN;
+    if (replica.isChain || replica.isLeader || journal.segmentBytes === undefined) return false;
+    // A shorter end of the log frees no file of the journal.
+    return (replica.room.unfinished?.bytes ?? 0) >= journal.segmentBytes;
   }
 
   #askVoters(): void {
