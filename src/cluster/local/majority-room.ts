@@ -9,6 +9,8 @@ import { unpromisedBytesOf } from '../../base/pure/disk-balance.ts';
 import { encodeError } from '../../base/pure/error-table.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId, NodeId } from '../../base/pure/ids.ts';
+import { reserveOf } from '../../database/machine/full-disk.ts';
+import type { DatabaseMachineOptions } from '../../database/machine/options.ts';
 import { LEFT_BY_LEADER_BYTES } from '../../database/machine/page-room.ts';
 import { CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
 import type { OpenedNode } from '../../replication/host/open-node.ts';
@@ -36,8 +38,19 @@ export function answerRoom(node: Pick<OpenedNode, 'calls' | 'disk' | 'storage'>)
   });
 }
 
+/** Returns what the database of `group` asks before it executes a write. */
+export function roomChecksOf(
+  node: OpenedNode,
+  group: GroupId,
+): Pick<DatabaseMachineOptions, 'reserve' | 'refusalOfSize'> {
+  return {
+    reserve: () => reserveOf(node),
+    refusalOfSize: (bytes) => refusalOfVoters(node, { group, bytes }),
+  };
+}
+
 /** Returns why the voters cannot take a transaction that needs `bytes` of each disk, or null. */
-export async function refusalOfVoters(
+async function refusalOfVoters(
   node: Pick<OpenedNode, 'calls' | 'host' | 'transport'>,
   { group, bytes }: { readonly group: GroupId; readonly bytes: number },
 ): Promise<QuorliteError | null> {

@@ -1,3 +1,5 @@
+import { dirname } from 'node:path';
+
 import { accountOf } from '../../base/disk/account.ts';
 import type { Disk, DiskFile } from '../../base/disk/disk.ts';
 import { isOutOfFiles } from '../../base/disk/out-of-files.ts';
@@ -220,7 +222,9 @@ export class Spares {
   #checkRoomOfCheckpoints(bytes: number): void {
     const account = accountOf(this.#options.disk);
     const { owedBytes } = account;
-    if (owedBytes === 0 || account.freeBytes(this.#options.directory) - owedBytes >= bytes) return;
+    // The journal may have a file system of its own, which owes nothing.
+    const dataPath = dirname(this.#options.directory);
+    if (owedBytes === 0 || account.freeBytes(dataPath) - owedBytes >= bytes) return;
     account.makeRoomFor(bytes);
     throw new QuorliteError('disk-full', 'Cannot prepare a segment: checkpoints need the space');
   }
