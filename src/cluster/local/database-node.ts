@@ -11,7 +11,6 @@ import { NodeBlobs } from '../../database/blobs/node-blobs.ts';
 import { FormerChanges } from '../../database/changes/former-changes.ts';
 import { HistoryStore } from '../../database/history/store.ts';
 import type { UploadParts } from '../../database/load/upload.ts';
-import { reserveOf } from '../../database/machine/full-disk.ts';
 import type { DatabaseMachine } from '../../database/machine/machine.ts';
 import { openDatabase, poolOf, THREADED_SQL } from '../../database/open.ts';
 import type { PinnedRow } from '../../database/pinned/files.ts';
@@ -50,6 +49,7 @@ import { DatabaseRules } from './database-rules.ts';
 import { followFreeLine } from './follow-free-line.ts';
 import { askGrpcAddress, tellGrpcAddress } from './grpc-address.ts';
 import { importInitial } from './initial-file.ts';
+import { answerRoom, roomChecksOf } from './majority-room.ts';
 import { storedDataOf } from './node-logs.ts';
 import { type NodeOptions, REPLACE_AFTER_MS } from './node-options.ts';
 import { databaseStatus } from './node-status.ts';
@@ -137,6 +137,7 @@ export class DatabaseNode {
     this.#inherited = new Set([...logs, ...storage.directory.groups]);
     node.host.groups.wakes.onRefused = (id, error) => this.#held.get(id)?.refuseWaiting(error);
     tellGrpcAddress(node.calls, options.grpcAddress ?? '');
+    answerRoom(node);
   }
 
   /**
@@ -177,9 +178,9 @@ export class DatabaseNode {
         await finished(opened().history.reinstate(group, place.directory));
         const past = hooksOf(opened(), group, place.directory);
         const refusalOfBlobs = (field: Uint8Array) => opened().blobs.refusalOf(group, field);
-        const reserve = () => reserveOf(opened().opened);
+        const room = roomChecksOf(opened().opened, group);
         const rules = opened().rules.of(group);
-        const given = { ...place, ...common, ...past, limits, rules, reserve, refusalOfBlobs };
+        const given = { ...place, ...common, ...past, ...room, limits, rules, refusalOfBlobs };
         const machine = await openDatabase({ ...given, isInternal: group === CLUSTER_GROUP });
         machines.set(group, machine);
         return machine;
