@@ -17,6 +17,7 @@ import { DISK_BUGS } from './disks/bugs.ts';
 import { ERA_BUGS } from './eras/bugs.ts';
 import { FACT_BUGS } from './fact-bugs.ts';
 import { FAILOVER_BUGS } from './failover/bugs.ts';
+import { FULL_DISK_BUGS } from './full-disks/bugs.ts';
 import { HISTORY_BUGS } from './history-bugs.ts';
 import { JOINT_BUGS } from './joint/bugs.ts';
 import { KEEP_FREE_BUGS } from './keep-free/bugs.ts';
@@ -84,4 +85,5 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   ...LOSS_BUGS,
   ...RESCUE_BUGS,
   ...KEEP_FREE_BUGS,
+  ...FULL_DISK_BUGS,
 };

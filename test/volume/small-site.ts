@@ -4,6 +4,7 @@
  */
 
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { statfsSync } from 'node:fs';
 
 import { checkout } from '../../scripts/release/checkout.ts';
@@ -165,16 +166,18 @@ export class SmallSite implements AsyncDisposable {
     });
   }
 
-  /** Like `pollAnswer`. A timeout shows the logs of the nodes. */
+  /** Like `pollAnswer`. A timeout shows the large files and the logs of the nodes. */
   async poll<T>(what: string, { ask, fits }: Parameters<typeof pollAnswer<T>>[1]): Promise<T> {
     const checked = (): Promise<T> => {
       this.assertRunning();
       return ask();
     };
-    return await pollAnswer(what, { ask: checked, fits }).catch((cause: unknown) => {
+    return await pollAnswer(what, { ask: checked, fits }, 16_000).catch((cause: unknown) => {
       const logs = ALL.map((at) => {
         const free = `m${at} has ${Math.floor(this.freeBytes(at) / MIB)} MiB free`;
-        return `${free}:\n${this.machines.programs[at]?.stderr.slice(-2000)}`;
+        const files = spawnSync('du', ['-ah', '--threshold=2M', '.'], { cwd: this.#diskOf(at) });
+        const log = this.machines.programs[at]?.stderr.slice(-2000);
+        return `${free}:\n${files.stdout.toString()}${log}`;
       });
       throw new Error(logs.join('\n'), { cause });
     });

@@ -1,0 +1,55 @@
+/** Deliberate bugs in what a node does when its disk has no room for its log or its pages. */
+
+import type { Bug, Edit } from '../bug.ts';
+
+const MACHINE = 'database/machine/machine.ts';
+const ROOM = 'replication/replica/room.ts';
+const WAIT = 'replication/host/groups/room-wait.ts';
+
+/** The bugs, by name. */
+export const FULL_DISK_BUGS: Readonly<Record<string, Bug>> = {
+  'full-disks: a page without room stops the node': bugOf('restart', [
+    MACHINE,
+    'if (!this.#isLackOfRoom(error)) throw error;',
+    'throw error;',
+  ]),
+  'full-disks: a journal without room stops the node': bugOf('all-sql', [
+    'replication/journal/journal.ts',
+    'error instanceof NoSegment && !this.#closing',
+    'false',
+  ]),
+  'full-disks: a transaction commits without its dropped pages': bugOf('unapplied', [
+    MACHINE,
+    'if (this.#pageRoom?.isSkipping === true) return null;',
+    '',
+  ]),
+  'full-disks: a log that cannot be applied counts as a copy': bugOf('unapplied-witness', [
+    'cluster/redundancy/own-facts.ts',
+    'replica.room.cannotApply !== true',
+    'replica.room.cannotApply !== null',
+  ]),
+  'full-disks: a node does not say that it stays behind': bugOf('unapplied', [
+    WAIT,
+    'this.#report();',
+    '',
+  ]),
+  'full-disks: a node does not notice that it has room again': bugOf('unapplied-witness', [
+    ROOM,
+    'machine.room?.resume() === true',
+    'false',
+  ]),
+  'full-disks: a node keeps a transaction that it can never apply': bugOf('tight-volume', [
+    WAIT,
+    'else this.#giveUpIfSafe();',
+    '',
+  ]),
+  'full-disks: pages take the room of their checkpoint': bugOf('unapplied-witness', [
+    MACHINE,
+    '|| !room.isOverdrawn()',
+    '|| true',
+  ]),
+};
+
+function bugOf(story: string, ...edits: readonly Edit[]): Bug {
+  return { story: `full-disks/${story}`, edits };
+}
