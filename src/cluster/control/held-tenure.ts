@@ -94,7 +94,7 @@ export class HeldTenure {
       scope.spawn(this.resign());
       return new QuorliteError('no-leader', HANGING_DISK);
     }
-    if (catalog.leader() !== null && !hangs) {
+    if (catalog.leader() !== null && !hangs && !this.#missesCatalog) {
       this.resetCutOff();
       return null;
     }
@@ -108,6 +108,14 @@ export class HeldTenure {
   resetCutOff(): void {
     this.#lostAt = null;
     this.#isCutOff = false;
+  }
+
+  /** Whether a full disk keeps this node from learning that its tenure has ended. */
+  get #missesCatalog(): boolean {
+    const { host, opened } = this.#parts.node;
+    const { replica } = host.requests;
+    if (replica === undefined || host.config.members.length === 1) return false;
+    return replica.room.isShort || opened.storage.journal.isStarved;
   }
 
   /** Lets other nodes take over. Never rejects. */

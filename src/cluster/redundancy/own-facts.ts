@@ -125,7 +125,7 @@ type LogFacts = Pick<CopyFacts, 'commitTerm' | 'isLeading' | 'voters'>;
 /** A log that its node has no room to apply is no copy. */
 function usableCopyOf(...given: Parameters<typeof storedCopyOf>): StoredCopy {
   const stored = storedCopyOf(...given);
-  if (given[0].open?.group.replica.room.cannotApply !== true) return stored;
+  if (given[0].open?.group.replica.room.isNoCopy !== true) return stored;
   return { ...stored, hasState: false, hasGivenUp: true };
 }
 

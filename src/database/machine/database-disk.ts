@@ -3,7 +3,7 @@ import { FREE_BYTES } from '../../base/disk/free-space.ts';
 import { verdictOn } from '../../base/pure/disk-balance.ts';
 import type { DatabaseDisk } from './page-room.ts';
 
-/** Returns the account as the database in `directory` uses it, for work that a log has accepted. */
+/** Returns the account as the database in `directory` uses it. */
 export function databaseDiskOf(account: DiskAccount, directory: string): DatabaseDisk {
   const leftBytes = (): number => account.freeBytes(directory) - account.owedBytes;
   return {
@@ -15,7 +15,8 @@ export function databaseDiskOf(account: DiskAccount, directory: string): Databas
       return leftBytes();
     },
     lackOf: (bytes) => {
-      const request = { work: 'accepted', bytes, markBytes: 0 } as const;
+      // A snapshot that is on its way keeps its room.
+      const request = { work: 'new', bytes, markBytes: 0 } as const;
       const verdict = verdictOn(request, account.balance(directory));
       if (verdict.kind === 'fits after discarding') account.makeRoomFor(bytes);
       return verdict.kind === 'fits' ? 0 : verdict.lackingBytes;

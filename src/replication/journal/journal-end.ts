@@ -77,13 +77,11 @@ export class JournalEnd {
     return this.#written;
   }
 
-  /** Returns the largest batch that the present files take, and leave `keptShare` of the last. */
-  roomBytes(keptShare: number): number {
-    const [next, further] = this.#spares.segments;
-    const leftBytes = this.#active.bytes - this.#tail;
-    if (next === undefined) return leftBytes - keptShare * this.#active.bytes;
-    const keptBytes = further === undefined ? keptShare * next.bytes : 0;
-    return Math.max(leftBytes, next.bytes - keptBytes);
+  /** Whether a batch fits. While the disk takes no segment, it must leave `keptShare` of one. */
+  hasRoomFor(batchBytes: number, keptShare: number): boolean {
+    const spares = this.#spares;
+    if (spares.low) return !spares.isStarved && batchBytes <= this.#roomBytes(keptShare);
+    return batchBytes <= this.#roomBytes(0) || spares.canCreate(batchBytes);
   }
 
   /** Makes the next write begin a new segment. */
@@ -145,6 +143,16 @@ export class JournalEnd {
     this.synced();
   }
 
+  /** Returns the largest batch that the present files take, and leave `keptShare` of the last. */
+  #roomBytes(keptShare: number): number {
+    const { segments } = this.#spares;
+    const next = segments[0];
+    const leftBytes = this.#active.bytes - this.#tail;
+    if (next === undefined) return leftBytes - keptShare * this.#active.bytes;
+    const keptBytes = segments.length === 1 ? keptShare * next.bytes : 0;
+    return Math.max(leftBytes, next.bytes - keptBytes);
+  }
+
   #place(writer: FrameWriter, last: boolean): void {
     this.#unsyncedFrom ??= this.#tail;
     const finished = writer.finish({
@@ -190,7 +198,6 @@ export class JournalEnd {
     } catch (error) {
       if (!hasCode(error, 'disk-full')) throw error;
       this.#ownWriter.reset();
-      this.#spares.refill();
       throw new NoSegment(error);
     }
   }

@@ -149,14 +149,15 @@ export class Journal {
     this.#pending.dones.push(done);
   }
 
-  /**
-   * Whether `bytes` of entries fit. While the disk takes no new segment, they must leave
-   * `keptShare` of the last one.
-   */
+  /** Whether a batch waits for disk space. The journal acknowledges nothing meanwhile. */
+  get isStarved(): boolean {
+    return this.#spares.isStarved;
+  }
+
+  /** Whether `bytes` of entries fit; see `JournalEnd.hasRoomFor`. */
   admits(bytes: number, keptShare: number): boolean {
-    if (!this.#spares.low) return true;
     const batchBytes = this.#writer.finishedBytes + this.#admittedBytes + bytes;
-    if (batchBytes > this.#end.roomBytes(keptShare)) return false;
+    if (!this.#end.hasRoomFor(batchBytes, keptShare)) return false;
     this.#admittedBytes += bytes;
     return true;
   }

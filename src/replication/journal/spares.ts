@@ -5,7 +5,7 @@ import type { Disk, DiskFile } from '../../base/disk/disk.ts';
 import { isOutOfFiles } from '../../base/disk/out-of-files.ts';
 import { must } from '../../base/pure/assert.ts';
 import type { Clock, Timer } from '../../base/pure/clock.ts';
-import { QuorliteError } from '../../base/pure/errors.ts';
+import { hasCode, QuorliteError } from '../../base/pure/errors.ts';
 import { roundUp } from './frame.ts';
 import {
   createSegment,
@@ -80,6 +80,8 @@ export class Spares {
   /** The size of the segments that have become full since the start. */
   #filledBytes = 0;
   #low = false;
+  /** Whether `take` has found no room. The next call needs all that there is. */
+  #isStarved = false;
   #retry: Timer | null = null;
   #stopped = false;
 
@@ -139,9 +141,28 @@ export class Spares {
     // because they have already taken the file names for `seq` and the following numbers.
     this.discard();
     const bytes = Math.max(this.#segmentBytes(), bytesMin);
-    const segment = createSegment(disk, this.#plan(seq, bytes, clock.calendar()));
-    this.#nextSeq++;
-    return segment;
+    try {
+      const segment = createSegment(disk, this.#plan(seq, bytes, clock.calendar()));
+      this.#nextSeq++;
+      this.#isStarved = false;
+      return segment;
+    } catch (error) {
+      this.#isStarved = hasCode(error, 'disk-full');
+      if (this.#isStarved) this.#setLow(true);
+      throw error;
+    }
+  }
+
+  /** Whether the journal waits for a segment that `take` could not create. */
+  get isStarved(): boolean {
+    return this.#isStarved;
+  }
+
+  /** Whether `take` should find room for a segment that no spare can replace. */
+  canCreate(bytesMin: number): boolean {
+    const { disk, directory } = this.#options;
+    const bytes = Math.max(this.#segmentBytes(), bytesMin) - this.bytes;
+    return accountOf(disk).freeBytes(directory) >= bytes && this.#leavesRoomOfCheckpoints(bytes);
   }
 
   /** The spares that are ready for use. */
@@ -203,11 +224,13 @@ export class Spares {
   #begin(): void {
     const { disk, directory, count, clock } = this.#options;
     if (this.#stopped || this.#making !== null || this.#ready.length >= count) return;
+    if (this.#isStarved) return;
     const seq = this.#nextSeq + this.#ready.length;
     const temporary = `${directory}/${segmentName(seq)}.${this.#attempts++}.tmp`;
     try {
       const bytes = this.#segmentBytes();
-      this.#checkRoomOfCheckpoints(bytes);
+      if (!this.#leavesRoomOfCheckpoints(bytes))
+        throw new QuorliteError('disk-full', 'Checkpoints need the space of another segment');
       const { block, salt } = encodeSegmentHeader(this.#plan(seq, bytes, clock.calendar()));
       const file = disk.open(temporary, 'create');
       this.#making = { seq, temporary, file, bytes, salt, cancelled: false };
@@ -219,14 +242,14 @@ export class Spares {
   }
 
   /** Only checkpoints free the journal, so it must not take their room. */
-  #checkRoomOfCheckpoints(bytes: number): void {
+  #leavesRoomOfCheckpoints(bytes: number): boolean {
     const account = accountOf(this.#options.disk);
     const { owedBytes } = account;
     // The journal may have a file system of its own, which owes nothing.
     const dataPath = dirname(this.#options.directory);
-    if (owedBytes === 0 || account.freeBytes(dataPath) - owedBytes >= bytes) return;
+    if (owedBytes === 0 || account.freeBytes(dataPath) - owedBytes >= bytes) return true;
     account.makeRoomFor(bytes);
-    throw new QuorliteError('disk-full', 'Cannot prepare a segment: checkpoints need the space');
+    return false;
   }
 
   // Fills the new file with zeros. Each event loop turn writes one chunk, in about 0.3 ms.

@@ -21,6 +21,8 @@ export function onAppendReply(state: State, leader: Leader, message: AppendReply
     return;
   }
   recordReply(state, progress, message);
+  // A peer that is recovering can lose entries once more, by giving them up for lack of room.
+  if (hint !== null && message.recovering && index <= progress.match) progress.forget(index + 1);
   if (hint === null) accepted(state, progress, index);
   else if (progress.rejects(index)) {
     // Use the peer's hint to skip back over all entries that cannot match its log, instead of

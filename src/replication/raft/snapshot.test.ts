@@ -350,3 +350,22 @@ test('after giveUpAfter(), a node counts for nothing until a snapshot has replac
   assert.equal(raft.snapshotReceived(mark), true);
   assert.deepEqual(raft.takeEffects()?.write?.installed, mark);
 });
+
+test('a leader resends the entries that a recovering node has given up a second time', () => {
+  const cluster = Cluster.of(3);
+  cluster.elect('n1');
+  cluster.propose('n1', 'a', 'b', 'c');
+  cluster.run(50);
+  const leader = cluster.get('n1').raft;
+  const { last, currentTerm: term } = leader;
+  const reply = { kind: 'append-reply', from: 'n2', to: 'n1', term, fit: true } as const;
+  const recovering = { ...reply, recovering: true, readSequence: 0, sentAtMs: 0 };
+  leader.step({ ...recovering, index: last, hint: null }, 0);
+  leader.takeEffects();
+  leader.step({ ...recovering, index: last, hint: { index: last - 2, term } }, 0);
+  const appends = leader.takeEffects()?.sendNow.filter((one) => one.kind === 'append') ?? [];
+  assert.deepEqual(
+    appends.map(({ to, previous }) => [to, previous.index]),
+    [['n2', last - 2]],
+  );
+});

@@ -31,6 +31,7 @@ export class ReplicaRoom {
   readonly #parts: ReplicaRoomParts;
   /** The size of the append that the journal has refused. */
   #refused: { readonly bytes: number } | null = null;
+  #hasGivenUp = false;
 
   constructor(parts: ReplicaRoomParts) {
     this.#parts = parts;
@@ -41,7 +42,13 @@ export class ReplicaRoom {
     return this.#refused !== null || this.cannotApply;
   }
 
-  /** Whether the state machine waits for room. The log may then be whole, but it is no copy. */
+  /** Whether the log is no copy, because the replica cannot apply it or has given up its end. */
+  get isNoCopy(): boolean {
+    this.#hasGivenUp &&= this.#parts.core.status().recovering;
+    return this.cannotApply || this.#hasGivenUp;
+  }
+
+  /** Whether the state machine waits for room. */
   get cannotApply(): boolean {
     return this.#parts.machine.room?.isWaiting === true;
   }
@@ -95,6 +102,7 @@ export class ReplicaRoom {
     must(machine.room, () => 'Only a state machine that counts its room gives up').giveUp(bytes);
     must(core.protocol === 'raft' ? core : null, () => 'A chain keeps its log').giveUpAfter(after);
     this.#refused = null;
+    this.#hasGivenUp = true;
     applier.resume(after);
     port.schedule();
   }

@@ -30,6 +30,9 @@ const PATIENCE_MS = 3000;
 /** The other nodes are asked this often, for their positions or for a snapshot. */
 const ASK_MS = 2000;
 
+/** The journal's files take a moment to leave the disk, so this has time for three requests. */
+const SNAPSHOT_FIRST_MS = 5000;
+
 const MEBIBYTE = 1_048_576;
 
 /** What a `RoomWait` uses. */
@@ -54,6 +57,8 @@ export class RoomWait {
   readonly #applied = new Map<NodeId, Index>();
   #askAt = 0;
   #hasGivenUp = false;
+  /** Until this time, the replica does not return to the log, so that a snapshot can begin. */
+  #retryAt = 0;
 
   constructor(parts: RoomWaitParts) {
     this.#parts = parts;
@@ -73,14 +78,14 @@ export class RoomWait {
 
   #look(): void {
     const { clock, replica, journal, stateGuard, fatal } = this.#parts;
+    const now = clock.now();
     try {
-      replica.room.retry();
+      if (now >= this.#retryAt) replica.room.retry();
     } catch (error) {
       return fatal(QuorliteError.from(error, 'disk'));
     }
     if (!replica.room.isShort) return this.close();
     stateGuard?.().onNoRoom(replica.group);
-    const now = clock.now();
     if (now - this.#beganAt < PATIENCE_MS) return;
     this.#report();
     // The journal deletes its files only in order, and older ones precede those that were freed.
@@ -126,6 +131,8 @@ export class RoomWait {
     room.giveUp(unfinished);
     journal.flush();
     this.#hasGivenUp = true;
+    this.#askAt = 0;
+    this.#retryAt = this.#parts.clock.now() + SNAPSHOT_FIRST_MS;
   }
 
   #report(): void {
