@@ -18,17 +18,17 @@ export const FULL_DISK_BUGS: Readonly<Record<string, Bug>> = {
     'error instanceof NoSegment && !this.#closing',
     'false',
   ]),
-  'full-disks: a transaction commits without its dropped pages': bugOf('unapplied', [
+  'full-disks: a transaction commits without its dropped pages': bugOf('unapplied-witness', [
     MACHINE,
     'if (this.#pageRoom?.isSkipping === true) return null;',
     '',
   ]),
   'full-disks: a log that cannot be applied counts as a copy': bugOf('unapplied-witness', [
     'cluster/redundancy/own-facts.ts',
-    'replica.room.cannotApply !== true',
-    'replica.room.cannotApply !== null',
+    'replica.room.isNoCopy !== true',
+    'replica.room.isNoCopy !== null',
   ]),
-  'full-disks: a node does not say that it stays behind': bugOf('unapplied', [
+  'full-disks: a node does not say that it stays behind': bugOf('unapplied-witness', [
     WAIT,
     'this.#report();',
     '',

@@ -164,6 +164,13 @@ export class FullScene {
     return behind;
   }
 
+  /** While a voter cannot take writes, the loss of another node would stop them. */
+  async expectUnhealthy(): Promise<void> {
+    for (const machine of this.steps.hosts)
+      if ((await this.#reportOf(machine))?.state === 'healthy')
+        this.world.violate('room', `${machine.id} reports health, although a voter stays behind`);
+  }
+
   /** A node gets all writes so far, and stops saying that it is behind. */
   async expectCatchUp(machine: Machine): Promise<void> {
     const { ids, indexes } = await this.#progress();

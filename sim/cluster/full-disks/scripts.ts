@@ -115,4 +115,5 @@ async function expectBehind(scene: FullScene, machine: Machine): Promise<void> {
   if (!behind.includes(machine)) scene.world.violate('room', `${machine.id} is not behind`);
   else if (!scene.reports(machine, BEHIND))
     scene.world.violate('room', `${machine.id} is behind, and does not say why`);
+  await scene.expectUnhealthy();
 }
