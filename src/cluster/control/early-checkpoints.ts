@@ -41,7 +41,7 @@ export function checkpointEarly({ node, scope, clock }: Parts): void {
       const { unsavedBytes } = machine.fullDisk;
       const isLarge = Math.max(unsavedBytes, replica.logBytes - trailingBytes) >= DUE_BYTES;
       if (!isLarge && !(space.low && unsavedBytes > 0)) continue;
-      const lackingBytes = unsavedBytes + OVERHEAD_BYTES - space.freeBytes;
+      const lackingBytes = machine.checkpointBytes + OVERHEAD_BYTES - space.freeBytes;
       if (lackingBytes <= 0) {
         const { changedIndex } = machine;
         retryAt.set(machine, clock.now() + RETRY_MS);

@@ -122,11 +122,13 @@ export class OwnFacts {
 
 type LogFacts = Pick<CopyFacts, 'commitTerm' | 'isLeading' | 'voters'>;
 
-/** A log that its node has no room to apply is no copy. */
+/** A node without room takes no further writes, and a log that it cannot apply is no copy. */
 function usableCopyOf(...given: Parameters<typeof storedCopyOf>): StoredCopy {
   const stored = storedCopyOf(...given);
-  if (given[0].open?.group.replica.room.isNoCopy !== true) return stored;
-  return { ...stored, hasState: false, hasGivenUp: true };
+  const replica = given[0].open?.group.replica;
+  if (replica === undefined || replica.isWitness) return stored;
+  if (replica.room.isNoCopy) return { ...stored, hasState: false, hasGivenUp: true };
+  return replica.room.isShort ? { ...stored, hasGivenUp: true } : stored;
 }
 
 function ofGroup({ open, log }: LoggedGroup, commit: Index): LogFacts {

@@ -158,8 +158,13 @@ function lossesOf(view: GroupView, trusted: readonly Holder[], sizeMax: number):
 
 function interruptionOf(view: GroupView, left: readonly Holder[]): NodeLoss['effect'] | null {
   if (!canCommit(view, left.filter(isExpected))) return 'recovery';
-  const working = left.filter(({ state }) => state !== 'silent' && state !== 'sick');
-  return canServe(view, working) ? null : 'outage';
+  return canServe(view, left.filter(isWorking)) ? null : 'outage';
+}
+
+/** Whether a node would take the next write. A witness does so even after it has given up. */
+function isWorking({ state, copy, isWitness }: Holder): boolean {
+  if (state === 'silent' || state === 'sick') return false;
+  return isWitness || copy?.hasGivenUp !== true;
 }
 
 function stateOf(

@@ -20,7 +20,10 @@ export interface StoredCopy {
   readonly isRecovering: boolean;
   /** What a witness keeps beyond its log for a voter with data. 0 on other nodes. */
   readonly keptBytes: number;
-  /** Whether a witness has dropped or lost entries that such a voter may still lack. */
+  /**
+   * Whether a witness has dropped or lost entries that such a voter may still lack. In the report
+   * of redundancy, any other node has it while it stays behind for lack of room.
+   */
   readonly hasGivenUp: boolean;
 }
 
