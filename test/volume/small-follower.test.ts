@@ -13,8 +13,8 @@ const test = volumeTests(import.meta.filename, 'sqlite3 -version');
 
 const COMMIT_MIB = 60;
 
-/** A copy leaves 64 MiB free. The journal and the pages of the commit do not fit together. */
-const ONE_COPY_BYTES = (COMMIT_MIB + 64 + 8) * MIB;
+/** The room for one copy of this does not hold its journal and its pages together. */
+const LARGE_MIB = 100;
 
 const NO_COPY_BYTES = 70 * MIB;
 
@@ -23,8 +23,8 @@ const BEHIND = 'behind-for-room';
 test('a follower gets a commit on a volume in the room of one copy', async () => {
   await using site = await SmallSite.start({ third: 'voter' });
   const writer = await BulkWriter.start(site, 'volume');
-  site.leaveFree(SMALL, ONE_COPY_BYTES);
-  assert.equal(await writer.commit(COMMIT_MIB), 'done');
+  site.leaveFree(SMALL, roomForCopy(LARGE_MIB));
+  assert.equal(await writer.commit(LARGE_MIB), 'done');
   await awaitHealing(site, writer);
   await site.restart(SMALL);
   await awaitHealing(site, writer);
@@ -35,7 +35,7 @@ test('a follower without room for a request is no copy, until its disk holds one
   const writer = await BulkWriter.start(site, 'sql');
   const usedBytes = site.usedBytes(SMALL);
   await leaveBehind(site, writer);
-  site.resize(SMALL, usedBytes + ONE_COPY_BYTES);
+  site.resize(SMALL, usedBytes + roomForCopy(COMMIT_MIB));
   await awaitHealing(site, writer);
 });
 
@@ -43,15 +43,15 @@ test('a standby without room is no copy, although the witness has what it lacks'
   await using site = await SmallSite.start({ third: 'witness' });
   const writer = await BulkWriter.start(site, 'volume');
   await leaveBehind(site, writer);
-  site.leaveFree(SMALL, ONE_COPY_BYTES);
+  site.leaveFree(SMALL, roomForCopy(COMMIT_MIB));
   await awaitHealing(site, writer);
 });
 
 test('a node that release 0.8 has filled starts, and heals by itself', async () => {
   await using site = await SmallSite.start({ third: 'voter', smallRelease: '0.8' });
   const writer = await BulkWriter.start(site, 'volume');
-  site.leaveFree(SMALL, ONE_COPY_BYTES);
-  assert.equal(await writer.commit(COMMIT_MIB), 'done');
+  site.leaveFree(SMALL, roomForCopy(LARGE_MIB));
+  assert.equal(await writer.commit(LARGE_MIB), 'done');
   await until(
     'a full disk',
     () => site.freeBytes(SMALL) < 4 * MIB || !site.programOf(SMALL).isRunning || null,
@@ -59,6 +59,11 @@ test('a node that release 0.8 has filled starts, and heals by itself', async () 
   await site.restart(SMALL);
   await awaitHealing(site, writer);
 });
+
+/** A copy leaves 64 MiB free. */
+function roomForCopy(mebibytes: number): number {
+  return (mebibytes + 64 + 8) * MIB;
+}
 
 /** The commit succeeds without the small node, which says so before and after a restart. */
 async function leaveBehind(site: SmallSite, writer: BulkWriter): Promise<void> {

@@ -25,8 +25,8 @@ export const FULL_DISK_BUGS: Readonly<Record<string, Bug>> = {
   ]),
   'full-disks: a log that cannot be applied counts as a copy': bugOf('unapplied-witness', [
     'cluster/redundancy/own-facts.ts',
-    'replica.room.isNoCopy !== true',
-    'replica.room.isNoCopy !== null',
+    'if (replica.room.isNoCopy) return',
+    'if (replica.room.isNoCopy) return stored;\n  if (false) return',
   ]),
   'full-disks: a node does not say that it stays behind': bugOf('unapplied-witness', [
     WAIT,

@@ -96,7 +96,8 @@ export function chargeSpillFiles(world: World, disks: readonly SharedDisk[]): vo
       ({ machine: { lifetime } }) => lifetime !== null && lifetime === world.events.process,
     );
   intercept(SpillFile.prototype, 'write', (write) => {
-    return function (this: SpillFile, position, length, from, at): void {
+    return function (this: SpillFile, ...given): void {
+      const [position, length] = given;
       const disk = running();
       const growth = position + length - (disk?.spillFiles.get(this) ?? 0);
       if (disk !== undefined && growth > 0) {
@@ -104,7 +105,7 @@ export function chargeSpillFiles(world: World, disks: readonly SharedDisk[]): vo
           throw new QuorliteError('disk-full', 'Cannot write a temporary file: no space is left');
         disk.spillFiles.set(this, position + length);
       }
-      write.call(this, position, length, from, at);
+      write.apply(this, given);
     };
   });
   intercept(SpillFile.prototype, 'trim', (trim) => {

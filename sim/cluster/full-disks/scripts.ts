@@ -36,7 +36,7 @@ export async function leaveFollowerBehind(scene: FullScene, route: Route): Promi
   const { leader, commit } = await prepare(scene, route);
   const small = followerOf(scene, leader);
   const disk = scene.diskOf(small);
-  // With the weight 1, the journal takes the commit, and its pages do not fit. With more, neither does.
+  // With the weight 1, only the pages of the commit do not fit. With more, neither does its log.
   disk.leave(Math.min(scene.weight * 2 * LARGE_BYTES, FREE_BYTES.temporary));
   await expectCommit(scene, commit);
   await expectBehind(scene, small);
