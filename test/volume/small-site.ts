@@ -172,7 +172,7 @@ export class SmallSite implements AsyncDisposable {
       this.assertRunning();
       return ask();
     };
-    return await pollAnswer(what, { ask: checked, fits }, 16_000).catch((cause: unknown) => {
+    return await pollAnswer(what, { ask: checked, fits }).catch((cause: unknown) => {
       const logs = ALL.map((at) => {
         const free = `m${at} has ${Math.floor(this.freeBytes(at) / MIB)} MiB free`;
         const files = spawnSync('du', ['-ah', '--threshold=2M', '.'], { cwd: this.#diskOf(at) });
