@@ -2,15 +2,11 @@ import { NO_BYTES } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
-import { BodyWriter } from '../../sqlite/pages/body.ts';
-import {
-  copyCounters,
-  firstPageProblem,
-  pageCountIn,
-  toPlain,
-} from '../../sqlite/pages/first-page.ts';
+import { firstPageProblem, pageCountIn } from '../../sqlite/pages/first-page.ts';
+import { borrowComparer } from '../../sqlite/pages/page-comparer.ts';
 import {
   encodePageOutcome,
+  NUMBER_BYTES,
   type PagePart,
   type PageRequest,
   pagesOfWork,
@@ -46,16 +42,8 @@ export function begin(first: TransactionRequest, parts: PageTransactionParts): A
   return first.work.isPages === true ? new PageTransaction(parts) : new Transaction(parts);
 }
 
-/** The pages that `BodyWriter` compares. Slot 0 has zeros. */
-const SLOT = { zeros: 0, old: 1, new: 2 } as const;
-
-const NUMBER_BYTES = 4;
-
 /** The end of a rollback, and of a search for a commit's outcome, where results mean a commit. */
 const NOTHING: Written = { ...writtenOf(0, 'none'), results: NO_BYTES };
-
-/** Serves all transactions, because allocating it would cost more than a small commit. */
-let scratch: { readonly bytes: Buffer; readonly body: BodyWriter } | undefined;
 
 /**
  * The leader's side of a transaction whose client runs SQLite itself; see page-change.ts. It holds
@@ -145,11 +133,9 @@ class PageTransaction {
 
   #addPages(pages: Uint8Array): void {
     const { versions } = this.#parts;
-    scratch ??= makeScratch();
-    const { bytes, body } = scratch;
+    const comparer = borrowComparer();
+    const { oldPage, newPage, body } = comparer;
     const given = Buffer.from(pages.buffer, pages.byteOffset, pages.length);
-    // A refused request may have left pages in it.
-    if (body.length > 0) body.take();
     check(given.length % (NUMBER_BYTES + PAGE_BYTES) === 0, 'a page is incomplete');
     this.#changedBytes += given.length;
     if (this.#changedBytes > this.#changeBytesMax) throw tooLargeForFullDisk(this.#changeBytesMax);
@@ -159,24 +145,20 @@ class PageTransaction {
       const isNext = !isNew || page === Math.max(this.#page, this.#oldPageCount) + 1;
       check(page > this.#page && isNext, `page ${page} follows page ${this.#page}`);
       const start = at + NUMBER_BYTES;
-      given.copy(bytes, SLOT.new * PAGE_BYTES, start, start + PAGE_BYTES);
-      if (!isNew) versions.readPage(page, Infinity, bytes, SLOT.old * PAGE_BYTES);
-      if (page === 1) this.#takeFirstPage(bytes, isNew);
+      given.copy(newPage, 0, start, start + PAGE_BYTES);
+      if (!isNew) versions.readPage(page, Infinity, oldPage, 0);
+      if (page === 1) this.#takeFirstPage(newPage);
       check(page <= this.#pageCount, `page ${page} is beyond the end of the database`);
-      body.add(page, isNew ? SLOT.zeros : SLOT.old, SLOT.new);
+      comparer.add(page, isNew);
       this.#page = page;
     }
     if (body.length > 0) this.#bodies.add(body.take());
   }
 
-  /** The client's journal mode and change counter are its own, so the stored ones stay. */
-  #takeFirstPage(slots: Buffer, isNew: boolean): void {
-    const page = slots.subarray(SLOT.new * PAGE_BYTES);
+  #takeFirstPage(page: Buffer): void {
     const problem = firstPageProblem(page);
     if (problem !== null)
       throw new QuorliteError('invalid-request', `the database cannot be replicated: ${problem}`);
-    toPlain(page, false);
-    if (!isNew) copyCounters(slots.subarray(SLOT.old * PAGE_BYTES), page);
     const pageCount = pageCountIn(page);
     if (pageCount > this.#pageCount && this.#changeBytesMax < Infinity)
       throw new QuorliteError('disk-full', 'the disk of the leader is full. Free some space');
@@ -206,9 +188,4 @@ function writtenOf(outcome: Index | QuorliteError, transaction: 'open' | 'none')
 
 function check(holds: boolean, problem: string): void {
   if (!holds) throw new QuorliteError('invalid-request', `Malformed change of pages: ${problem}`);
-}
-
-function makeScratch(): NonNullable<typeof scratch> {
-  const memory = new SharedArrayBuffer(Object.keys(SLOT).length * PAGE_BYTES);
-  return { bytes: Buffer.from(memory), body: new BodyWriter(memory) };
 }

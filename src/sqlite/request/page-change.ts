@@ -13,6 +13,9 @@ import type { Value } from '../../base/pure/value.ts';
 import { formatToNumber, PLAIN_FORMAT } from '../result/format.ts';
 import type { Work } from './command.ts';
 
+/** The size of a page's number in `PagePart.pages`. */
+export const NUMBER_BYTES = 4;
+
 /** A part of a commit. */
 export interface PagePart {
   /** For each page, its number as a u32 and its content. The numbers ascend through all parts. */

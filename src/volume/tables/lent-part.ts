@@ -1,10 +1,9 @@
 import { checksum } from '../../base/disk/crc.ts';
-import { PAGE_BYTES, type PagePlace, type StagedPages } from '../core/protocol.ts';
+import type { PagePlace, StagedPages } from '../core/protocol.ts';
+import { PartWriter } from './page-parts.ts';
 
 /** Yields the page at each place in a mount's scratch files. Each is valid until the next. */
 export type ReadLentPages = (places: Iterable<PagePlace>) => Iterable<Uint8Array>;
-
-const NUMBER_BYTES = 4;
 
 /** A part of a staged commit. It keeps only where the mount has its pages, and their checksum. */
 export class LentPart {
@@ -28,17 +27,15 @@ export class LentPart {
    * @throws {Error} if they have changed. No other copy exists, so the tenure must end
    */
   read(): Uint8Array {
-    const part = Buffer.allocUnsafe(this.#numbers.length * (NUMBER_BYTES + PAGE_BYTES));
+    const writer = new PartWriter(this.#numbers.length);
     let sum = 0;
     let at = 0;
     for (const page of this.#readPages(this.#places())) {
-      const start = at * (NUMBER_BYTES + PAGE_BYTES);
-      part.writeUInt32LE(this.#numbers[at] as number, start);
-      part.set(page, start + NUMBER_BYTES);
+      writer.add(this.#numbers[at] as number, page);
       sum = checksum(page, sum);
       at++;
     }
-    if (sum === this.#sum) return part;
+    if (sum === this.#sum) return writer.part;
     const text = 'Cannot read a large commit from its scratch files: their bytes have changed';
     throw new Error(`${text}. Check the disk`);
   }

@@ -3,8 +3,9 @@
 import { checksum } from '../../base/disk/crc.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { type BaseFile, PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
-import { BodyReader, BodyWriter, isBody } from '../../sqlite/pages/body.ts';
-import { copyCounters, pageCountIn, toPlain } from '../../sqlite/pages/first-page.ts';
+import { BodyReader, isBody } from '../../sqlite/pages/body.ts';
+import { pageCountIn } from '../../sqlite/pages/first-page.ts';
+import { borrowComparer } from '../../sqlite/pages/page-comparer.ts';
 import { HEADER_BYTES } from '../core/sqlite-format.ts';
 import { type NumberedPage, pagesOfPart } from './page-parts.ts';
 
@@ -18,35 +19,21 @@ export interface PageChanges {
   readonly body: Uint8Array;
 }
 
-/** The places of pages in the memory of a `BodyWriter`. */
-const SLOT = { zeros: 0, old: 1, new: 2 };
-
-let scratch: { readonly slots: Buffer; readonly writer: BodyWriter } | null = null;
-
 /** Compares pages in the form of `PagePart.pages` with a database. @throws what `old` throws */
 export function changesOf(part: Uint8Array, old: BaseFile): PageChanges {
-  scratch ??= makeScratch();
-  const { slots, writer } = scratch;
-  const oldPage = slots.subarray(SLOT.old * PAGE_BYTES, SLOT.new * PAGE_BYTES);
-  const newPage = slots.subarray(SLOT.new * PAGE_BYTES);
+  const comparer = borrowComparer();
+  const { oldPage, newPage, body } = comparer;
   let { pageCount } = old;
   let oldSum = old.pageCount;
-  // A failed read may have left pages in it.
-  if (writer.length > 0) writer.take();
   for (const [page, content] of pagesOfPart(part)) {
     const isNew = page > old.pageCount;
     newPage.set(content);
     if (!isNew) old.read(page, oldPage, 0);
-    if (page === 1) {
-      // A database keeps its own journal mode and change counter.
-      toPlain(newPage, false);
-      copyCounters(oldPage, newPage);
-      pageCount = pageCountIn(newPage);
-    }
-    const isChanged = writer.add(page, isNew ? SLOT.zeros : SLOT.old, SLOT.new);
+    if (page === 1) pageCount = pageCountIn(newPage);
+    const isChanged = comparer.add(page, isNew);
     if (isChanged && !isNew) oldSum = sumWith([page, oldPage], oldSum);
   }
-  return { oldSum, pageCount, body: writer.take() };
+  return { oldSum, pageCount, body: body.take() };
 }
 
 /**
@@ -78,9 +65,4 @@ export function pagesAfter(changes: PageChanges, database: BaseFile): NumberedPa
 /** Leaves out SQLite's header, which differs between the copies of a state. */
 function sumWith([page, content]: NumberedPage, sum: number): number {
   return checksum(page === 1 ? content.subarray(HEADER_BYTES) : content, sum);
-}
-
-function makeScratch(): NonNullable<typeof scratch> {
-  const memory = new SharedArrayBuffer(Object.keys(SLOT).length * PAGE_BYTES);
-  return { slots: Buffer.from(memory), writer: new BodyWriter(memory) };
 }

@@ -2,24 +2,35 @@
 
 import { must } from '../../base/pure/assert.ts';
 import { unfilledFirstPage } from '../../sqlite/pages/first-page.ts';
+import { NUMBER_BYTES } from '../../sqlite/request/page-change.ts';
 import { pageAt } from '../core/page-set.ts';
 import { PAGE_BYTES } from '../core/protocol.ts';
 
 /** A page's number and content. */
 export type NumberedPage = readonly [page: number, content: Uint8Array];
 
-const NUMBER_BYTES = 4;
+/** Builds the form of `PagePart.pages`. */
+export class PartWriter {
+  /** It is complete once all pages were added. */
+  readonly part: Buffer;
+  #end = 0;
+
+  constructor(pageCount: number) {
+    this.part = Buffer.allocUnsafe(pageCount * (NUMBER_BYTES + PAGE_BYTES));
+  }
+
+  add(page: number, content: Uint8Array): void {
+    const start = this.part.writeUInt32LE(page, this.#end);
+    this.part.set(content, start);
+    this.#end = start + PAGE_BYTES;
+  }
+}
 
 /** Returns pages in the form of `PagePart.pages`. */
 export function partOf(pages: readonly NumberedPage[]): Uint8Array {
-  const part = Buffer.allocUnsafe(pages.length * (NUMBER_BYTES + PAGE_BYTES));
-  let at = 0;
-  for (const [page, content] of pages) {
-    at = part.writeUInt32LE(page, at);
-    part.set(content, at);
-    at += PAGE_BYTES;
-  }
-  return part;
+  const writer = new PartWriter(pages.length);
+  for (const [page, content] of pages) writer.add(page, content);
+  return writer.part;
 }
 
 /** Reverses `partOf`. The contents are views of `part`. */
