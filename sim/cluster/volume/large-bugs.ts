@@ -68,7 +68,7 @@ export const LARGE_COMMIT_BUGS: Readonly<Record<string, Bug>> = {
   },
   'large commit: its checkpoint may write any bytes': {
     story: 'sim/volume/checkpoints.test.ts',
-    edits: [['volume/core/commit-finder.ts', 'return equalPages(data,', 'return !!(data,']],
+    edits: [['volume/core/commit-finder.ts', 'return equalBytes(data,', 'return !!(data,']],
   },
   'large commit: its checkpoint shares the pages that it skips': {
     story: 'sim/volume/checkpoints.test.ts',

@@ -70,3 +70,12 @@ test('text() writes short and long texts the same way', () => {
     assert.equal(new ByteReader(writer.view()).text(), text);
   }
 });
+
+test('equalBytes() finds a difference in any byte, and none outside its views', () => {
+  for (const length of [0, 1, 511, 512, 513, 514, 515, 4096]) {
+    const left = new Uint8Array(length + 2).fill(1).subarray(1, -1).fill(7);
+    const right = new Uint8Array(length + 4).fill(2).subarray(2, -2).fill(7);
+    assert.ok(equalBytes(left, right));
+    for (let at = 0; at < length; at++) assert.ok(!equalBytes(left, right.with(at, 8)));
+  }
+});

@@ -38,12 +38,26 @@ export function decodeText(bytes: Uint8Array): string {
  */
 export const HASHED_LENGTH_MAX = 16_383;
 
+/** From this length on, comparing words gains more than their two views cost. */
+const WORDWISE_BYTES_MIN = 512;
+
 /** Whether two byte strings are the same. */
 export function equalBytes(left: Uint8Array, right: Uint8Array): boolean {
   const { length } = left;
   if (length !== right.length) return false;
+  if (length >= WORDWISE_BYTES_MIN) return equalWords(left, right);
   for (let at = 0; at < length; at++) if (left[at] !== right[at]) return false;
   return true;
+}
+
+function equalWords(left: Uint8Array, right: Uint8Array): boolean {
+  const leftView = new DataView(left.buffer, left.byteOffset, left.length);
+  const rightView = new DataView(right.buffer, right.byteOffset, right.length);
+  // The last word may overlap the one before it.
+  const last = left.length - 4;
+  for (let at = 0; at < last; at += 4)
+    if (leftView.getInt32(at, true) !== rightView.getInt32(at, true)) return false;
+  return leftView.getInt32(last, true) === rightView.getInt32(last, true);
 }
 
 /** Encodes `bytes` as a hexadecimal string. */

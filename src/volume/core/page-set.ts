@@ -1,6 +1,5 @@
 import type { ByteRange } from './ports.ts';
 import { PAGE_BYTES, PIECE_BYTES } from './protocol.ts';
-import { viewOf } from './sqlite-format.ts';
 
 /** The pages in one word. A word then is a small integer, which needs no allocation. */
 const WORD_PAGES = 30;
@@ -93,15 +92,6 @@ export function* piecesOf(
 /** Returns the page at `index`, from 0, of pages that follow each other in `data`. */
 export function pageAt(data: Uint8Array, index: number): Uint8Array {
   return data.subarray(index * PAGE_BYTES, (index + 1) * PAGE_BYTES);
-}
-
-/** Whether two pages are equal. It compares words, which is much faster than `equalBytes`. */
-export function equalPages(left: Uint8Array, right: Uint8Array): boolean {
-  const leftView = viewOf(left);
-  const rightView = viewOf(right);
-  for (let at = 0; at < PAGE_BYTES; at += 4)
-    if (leftView.getInt32(at, true) !== rightView.getInt32(at, true)) return false;
-  return true;
 }
 
 function bitOf(page: number): number {
