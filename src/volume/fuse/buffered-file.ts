@@ -9,6 +9,8 @@ export interface RawFile {
   write(data: Uint8Array, position: number): void;
 }
 
+const WINDOW_BYTES = 262_144;
+
 /** A scan of a WAL's pages skips the headers of their frames. */
 const SCAN_GAP_BYTES_MAX = 64;
 
@@ -97,4 +99,9 @@ export function rawFileOf(descriptorOf: () => number): RawFile {
         at += fs.writeSync(descriptorOf(), data, at, data.length - at, position + at);
     },
   };
+}
+
+/** Returns memory for the window of a `BufferedFile`. */
+export function newWindow(): Buffer {
+  return Buffer.allocUnsafeSlow(WINDOW_BYTES);
 }

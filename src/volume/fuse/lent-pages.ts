@@ -6,9 +6,7 @@ import { isOutOfFiles } from '../../base/disk/out-of-files.ts';
 import { assert } from '../../base/pure/assert.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { type InodeNumber, PAGE_BYTES, type PagePlace } from '../core/protocol.ts';
-import { BufferedFile, rawFileOf } from './buffered-file.ts';
-
-const WINDOW_BYTES = 262_144;
+import { BufferedFile, newWindow, rawFileOf } from './buffered-file.ts';
 
 /** A link must not lead the node to another file, and a pipe must not block it. */
 const FLAGS = fs.constants.O_RDONLY | fs.constants.O_NOFOLLOW | fs.constants.O_NONBLOCK;
@@ -29,7 +27,7 @@ export function* readLentPages(
   const open = (ino: InodeNumber): BufferedFile => {
     const descriptor = fs.openSync(scratchPathOf(directory, ino), FLAGS);
     const raw = rawFileOf(() => descriptor);
-    const file = new BufferedFile(raw, Buffer.allocUnsafeSlow(WINDOW_BYTES));
+    const file = new BufferedFile(raw, newWindow());
     descriptors.push(descriptor);
     files.set(ino, file);
     return file;
