@@ -18,7 +18,7 @@ import type { StatePlace } from '../../sqlite/pages/state-directory.ts';
 import type { DatabaseToken } from '../../volume/core/protocol.ts';
 import { type ArchivedMoment, choiceOf } from '../../volume/past/from-archive.ts';
 import { redoIn } from '../../volume/past/redo-pages.ts';
-import { isRedoFor } from '../../volume/tables/redo.ts';
+import { findRedo } from '../../volume/tables/redo.ts';
 import type { InstalledFile, InstalledVolume } from './install-volume.ts';
 import { ownPagesOf, placeOfCopy } from './own-pages.ts';
 import type { RecoveryParts } from './replace.ts';
@@ -43,14 +43,13 @@ export async function volumeFromNode(
   const files = new Map<DatabaseToken, InstalledFile>();
   for (const state of others) {
     const stays = !copiesAll && isInPlace(parts, state);
-    const token = must(state.token, () => `${state.name} has no token`);
-    files.set(token, { ...state, content: stays ? state.index : () => ownPagesOf(parts, state) });
+    const content = stays ? state.index : () => ownPagesOf(parts, state);
+    files.set(tokenOf(state), { ...state, content });
   }
   const rebuilt = await ownPagesOf(parts, metadata);
   using unused = new CleanupStack();
-  const redo = redoIn(unused.use(rebuilt.pages)).filter((row) =>
-    others.some((file) => file.token === row.token && isRedoFor(row, { metadata, file })),
-  );
+  const batch = redoIn(unused.use(rebuilt.pages));
+  const redo = others.flatMap((file) => findRedo(batch, tokenOf(file), { metadata, file }) ?? []);
   unused.move();
   return { metadata: rebuilt, settings: metadata.settings, files, redo };
 }
@@ -114,4 +113,8 @@ export async function copyBlobs(
 
 function placeOfDamage(parts: RecoveryParts, volume: string): StatePlace {
   return placeOfCopy(parts, `damage-${blobKeyOf(volume)}`);
+}
+
+function tokenOf({ token, name }: ConsistentState['states'][number]): DatabaseToken {
+  return must(token, () => `${name} has no token`);
 }

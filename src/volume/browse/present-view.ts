@@ -12,7 +12,7 @@ import { redoIn, withRedo } from '../past/redo-pages.ts';
 import { isWhole, metadataPagesOf, type SnapshotDatabase } from '../past/snapshot-bytes.ts';
 import { checkVolume, recordsOf, whenSwitched } from '../tables/databases.ts';
 import type { VolumeParts } from '../tables/group.ts';
-import { isRedoFor, type Redo } from '../tables/redo.ts';
+import { findRedo, type Redo } from '../tables/redo.ts';
 import { MetadataTree } from './metadata-tree.ts';
 import { lacksDatabase, type SqliteState, type VolumeView } from './view.ts';
 
@@ -47,11 +47,8 @@ export async function presentView(parts: VolumeParts, volume: string): Promise<V
     if (!isWhole(database)) throw lacksDatabase();
     // Every commit of a volume has an idempotency key, and so leaves a reply.
     const state = { ...database, group: record.id, index: machine.replies.lastIndex };
-    const redo = batch.find((one) => one.token === token);
-    const isDue =
-      redo !== undefined &&
-      isRedoFor(redo, { metadata, file: record }) &&
-      (await isStillStored(parts, volume, redo));
+    const redo = findRedo(batch, token, { metadata, file: record });
+    const isDue = redo !== null && (await isStillStored(parts, volume, redo));
     const completed = isDue ? { ...state, ...withRedo(database, redo), index: null } : state;
     opening.move();
     return completed;

@@ -17,7 +17,7 @@ import type { Index } from '../../replication/raft/entry.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
 import type { DatabaseToken } from '../core/protocol.ts';
 import type { BlobReader } from '../tables/extent-contents.ts';
-import { isRedoFor, type Redo } from '../tables/redo.ts';
+import { findRedo, type Redo } from '../tables/redo.ts';
 import type { VolumePath } from '../tables/volume-path.ts';
 import type { MetadataMoment } from './asked-moment.ts';
 import { type Cut, latestCut, type Scanned, type ScannedFile } from './cut.ts';
@@ -149,9 +149,8 @@ export async function findFiles<G extends PastGroup>(
     const group = must(file.group, () => `${file.name} has no group`);
     const index = must(indexes.get(file) ?? file.index, () => `${file.name} has no state`);
     if (indexes.has(file)) return { group, index, isCommit: true };
-    const redo = batch.find(({ token }) => token === file.token);
-    const isDue = redo !== undefined && isRedoFor(redo, { metadata: metadata.group, file: group });
-    return { group, index, ...(isDue && { redo }) };
+    const redo = findRedo(batch, file.token, { metadata: metadata.group, file: group });
+    return { group, index, ...(redo !== null && { redo }) };
   };
   return {
     clockMs: cut.included.reduce((ms, one) => Math.max(ms, one.clockMs), metadata.point.clockMs),

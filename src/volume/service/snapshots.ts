@@ -44,7 +44,7 @@ import { checkVolume, recordsOf, whenSwitched } from '../tables/databases.ts';
 import type { BlobReader } from '../tables/extent-contents.ts';
 import type { VolumeParts } from '../tables/group.ts';
 import { checkEndNotLeftOut, checkNotLeftOut } from '../tables/left-out.ts';
-import { isRedoFor, type Redo } from '../tables/redo.ts';
+import { findRedo, type Redo } from '../tables/redo.ts';
 import type { VolumePath } from '../tables/volume-path.ts';
 import type { VolumeImage } from './manage/image.ts';
 
@@ -313,9 +313,10 @@ async function renew(pinned: readonly Pinned[]): Promise<boolean> {
 /** Completes a joint batch that is on its way, or whose tenure has ended. */
 function addRedo(pinned: readonly Pinned[]): void {
   const metadata = must(pinned[0], () => 'The snapshot lacks the folder');
-  for (const redo of redoIn(metadataOf(pinned))) {
-    const file = pinned.find(({ token }) => token === redo.token);
-    if (file !== undefined && isRedoFor(redo, { metadata, file })) file.redo = redo;
+  const batch = redoIn(metadataOf(pinned));
+  for (const file of pinned) {
+    const redo = findRedo(batch, file.token, { metadata, file });
+    if (redo !== null) file.redo = redo;
   }
 }
 

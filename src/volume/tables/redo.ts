@@ -5,8 +5,9 @@
  *
  * - A state of the metadata stands for its SQLite files *with* the changes in its rows. A new
  *   tenure commits those, and whoever copies a moment makes them in the copy.
- * - A row applies only to the state before it, which it knows by a checksum. So a row never damages
- *   a file of another time, such as one of a volume that a recovery has left out.
+ * - A row knows the state before it by a CRC of the size and of the pages that it changes. So it
+ *   skips a file of another time, such as one of a volume that a recovery has left out. It cannot
+ *   tell a state that differs only in other pages.
  * - The rows are deleted before any later commit, because that could bring the old state back.
  * - A row names its two groups by the index at which each begins. Each load begins at another
  *   index, also in another cluster. So a row is void once either database was replaced.
@@ -91,6 +92,15 @@ export function redoOf(row: Row): Redo {
     pageCount: Number(row['page_count']),
     body: row['body'] as Uint8Array,
   };
+}
+
+/** Returns the row of a SQLite file, or null if `batch` has none or a void one. */
+export function findRedo(
+  batch: readonly Redo[],
+  token: DatabaseToken,
+  groups: RedoGroups,
+): Redo | null {
+  return batch.find((redo) => redo.token === token && isRedoFor(redo, groups)) ?? null;
 }
 
 /** Whether a row was written for these groups, and is not void. */
