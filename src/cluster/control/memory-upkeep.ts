@@ -44,8 +44,8 @@ interface Shortage {
   readonly bytesOf: (replica: Replica) => number;
   /** A database with less is left alone. */
   readonly bytesMin: number;
-  /** Whether the disk takes the excess. If not, it is worth any checkpoint. */
-  readonly isSpooled: boolean;
+  /** Whether the excess can leave the memory without a cut. If not, it is worth any checkpoint. */
+  readonly isEvictable: boolean;
 }
 
 class LogCuts {
@@ -69,17 +69,17 @@ class LogCuts {
     const halfOfMean = (sum: number): number => sum / host.groups.awake / 2;
     if (overheadBytes > CROWDED_FROM * limits.allBytes) {
       const bytesOf = ({ core }: Replica): number => core.logOverheadBytes;
-      yield { bytesOf, bytesMin: halfOfMean(overheadBytes), isSpooled: false };
+      yield { bytesOf, bytesMin: halfOfMean(overheadBytes), isEvictable: false };
     }
     const rowBytes = machines.values().reduce((sum, { changes }) => sum + changes.unsavedBytes, 0);
     if (rowBytes > memoryShare('changes')) {
       const bytesOf = ({ group }: Replica): number =>
         machines.get(group)?.changes.unsavedBytes ?? 0;
-      yield { bytesOf, bytesMin: halfOfMean(rowBytes), isSpooled: false };
+      yield { bytesOf, bytesMin: halfOfMean(rowBytes), isEvictable: false };
     }
     const shortBytes = SHORT_FROM * limits.allBytes;
     if (bytes > shortBytes && this.#cuttableBytes > shortBytes && !this.#isMemberAway)
-      yield { bytesOf: ({ logBytes }) => logBytes, bytesMin: CUT_BYTES_MIN, isSpooled: true };
+      yield { bytesOf: ({ logBytes }) => logBytes, bytesMin: CUT_BYTES_MIN, isEvictable: true };
   }
 
   /** Other logs leave the memory once, which is no reason to cut a busy one again and again. */
@@ -99,7 +99,7 @@ class LogCuts {
     return groups.awakeIds.flatMap((group) => groups.replica(group) ?? []);
   }
 
-  #relieve({ bytesOf, bytesMin, isSpooled }: Shortage): void {
+  #relieve({ bytesOf, bytesMin, isEvictable }: Shortage): void {
     const { clock } = this.#parts;
     const largestFirst = this.#replicas
       .filter((one) => bytesOf(one) >= bytesMin && !this.#cutting.has(one))
@@ -108,7 +108,7 @@ class LogCuts {
     for (const replica of largestFirst) {
       if (this.#cutting.size === CUTS_MAX) return;
       this.#retryAt.set(replica, clock.now() + RETRY_MS);
-      if (!isSpooled || this.#checkpointBytes(replica.group) <= replica.logBytes)
+      if (!isEvictable || this.#checkpointBytes(replica.group) <= replica.logBytes)
         this.#cut(replica);
     }
   }
