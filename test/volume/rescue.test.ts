@@ -63,6 +63,17 @@ test('a disk at the mark of its history takes a compaction and a fork that fit',
   await sh(home, 'cmp live back/live');
 });
 
+test('a fork gets the space of a file that was deleted a moment before', async () => {
+  await using machines = await Machines.make(1);
+  const home = await start(machines, 600);
+  await sh(home, 'head -c 140M /dev/urandom > mount/live; head -c 60M mount/live > mount/old');
+  const free = Number(await sh(home, 'df -m --output=avail quorlite-data | tail -1'));
+  await sh(home, `fallocate -l ${free - 261}M quorlite-data/filler`);
+  await says(machines, 'volume fork v copy', REFUSAL);
+  await sh(home, 'rm mount/old; sync mount');
+  await says(machines, 'volume fork v copy');
+});
+
 test('a stalled download keeps its own file, and no other', async () => {
   await using machines = await Machines.make(1);
   const home = await start(machines, 290);

@@ -7,6 +7,7 @@ import type { NodeId } from '../../base/pure/ids.ts';
 import { hexadecimal } from '../../base/pure/prng.ts';
 import { nullIf } from '../../base/system/failures.ts';
 import type { Scope } from '../../base/system/scope.ts';
+import { within } from '../../base/system/waiting.ts';
 import type { CopyLack, CopyLimits, CopySize } from '../../database/history/copy-claims.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import { freeBytesOf } from './free-bytes.ts';
@@ -20,7 +21,12 @@ export interface CopyPurpose extends CopyLimits {
 }
 
 type Question = { readonly token: string } & (
-  | { readonly kind: 'claim'; readonly need: CopySize & CopyLimits }
+  | {
+      readonly kind: 'claim';
+      readonly need: CopySize & CopyLimits;
+      /** Whether the copy waits for this answer before it writes on. Release 0.8 leaves it out. */
+      readonly isAwaited?: boolean;
+    }
   | { readonly kind: 'release' | 'abandon' }
 );
 
@@ -36,15 +42,20 @@ const RENEW_MS = 250;
 /** A node that takes longer counts as down. */
 const ANSWER_MS = 3000;
 
+/** How long a refusal waits for `countBlobs`. It must still arrive in time. */
+const COUNT_MS = ANSWER_MS / 2;
+
 /** Answers the claims of all nodes, and opens this node's. */
 export class CopyRooms {
+  /** Resolves when the history knows the size of the files that were deleted so far. */
+  countBlobs: () => Promise<unknown> = () => Promise.resolve();
   readonly #parts: Parts;
   readonly #peers: Peers<Question>;
 
   constructor(parts: Parts) {
     this.#parts = parts;
-    this.#peers = new Peers(parts.node, TOPIC.copyRoom, (question) =>
-      Promise.resolve(encodeText(JSON.stringify(this.#answer(question)))),
+    this.#peers = new Peers(parts.node, TOPIC.copyRoom, async (question) =>
+      encodeText(JSON.stringify(await this.#answer(question))),
     );
   }
 
@@ -62,7 +73,16 @@ export class CopyRooms {
     return JSON.parse(decodeText(answer)) as CopyLack | null;
   }
 
-  #answer(question: Question): CopyLack | null {
+  /** A new volume may take the space of history, where deleted files count only after a while. */
+  async #answer(question: Question): Promise<CopyLack | null> {
+    const lack = this.#answerNow(question);
+    if (lack === null || question.kind !== 'claim') return lack;
+    if (question.isAwaited !== true || question.need.volumeFloorBytes === undefined) return lack;
+    await within(this.#parts.clock, COUNT_MS, this.countBlobs());
+    return this.#answerNow(question);
+  }
+
+  #answerNow(question: Question): CopyLack | null {
     const { node } = this.#parts;
     const { history } = node;
     if (question.kind !== 'claim') {
@@ -130,8 +150,10 @@ export class CopyRoom implements Disposable {
     this.signal.throwIfAborted();
     if (isSmall || isCovered) return;
     const token = this.#claim?.token ?? hexadecimal(this.#parts.random, 16);
-    this.#claim = { kind: 'claim', token, need: { ...size, volumeFloorBytes, past, isRestore } };
+    const need = { ...size, volumeFloorBytes, past, isRestore };
+    this.#claim = { kind: 'claim', token, need, isAwaited: true };
     await this.#claimOnAll();
+    this.#claim = { ...this.#claim, isAwaited: false };
     if (this.#phase === 'unbegun') for (const id of this.#nodes) this.#scope.spawn(this.#renew(id));
     this.#phase = 'copying';
   }

@@ -22,7 +22,8 @@ interface Standing {
   dueAt: number;
   /** The same below the line of `--keep-free`, where a disk may stay for months. */
   hurriedAt: number;
-  isRunning: boolean;
+  /** The round that is running, or null. It never rejects. */
+  running: Promise<void> | null;
   oldest: ReadonlyMap<GroupId, Index>;
 }
 
@@ -55,6 +56,20 @@ export class BlobCollector {
     });
   }
 
+  /** Resolves when each volume whose names have changed has had a round, due or not. */
+  async catchUp(): Promise<void> {
+    const { node, agent } = this.#parts;
+    if (!agent.isCurrent) return;
+    const rounds = Array.from(node.blobs.volumes, async (blobs) => {
+      const standing = this.#standingOf(blobs);
+      // This round may have begun before the last change.
+      await standing.running;
+      if (this.#standings.get(blobs) === standing) this.#begin(blobs, standing);
+      await standing.running;
+    });
+    await Promise.all(rounds);
+  }
+
   /** Returns the oldest state of a group that any member may keep. A silent one may keep all. */
   async oldestKept(group: GroupId): Promise<Index> {
     const asking = this.#peers.others.map((id) =>
@@ -73,25 +88,34 @@ export class BlobCollector {
     return Math.min(standing?.oldest.get(group) ?? 0, fetched);
   }
 
-  #look(blobs: VolumeBlobs): void {
-    const { node, clock } = this.#parts;
+  #standingOf(blobs: VolumeBlobs): Standing {
     const standing = this.#standings.get(blobs) ?? {
       seen: '',
       dueAt: 0,
       hurriedAt: 0,
-      isRunning: false,
+      running: null,
       oldest: new Map(),
     };
     this.#standings.set(blobs, standing);
+    return standing;
+  }
+
+  #look(blobs: VolumeBlobs): void {
+    const { node, clock } = this.#parts;
+    const standing = this.#standingOf(blobs);
     const { freeBytes, isBelowLine } = node.opened.space;
     const isUrgent = freeBytes < FREE_BYTES.history || node.history.line.threatensUndos;
     const isDue = isUrgent || clock.now() >= (isBelowLine ? standing.hurriedAt : standing.dueAt);
+    if (isDue) this.#begin(blobs, standing);
+  }
+
+  #begin(blobs: VolumeBlobs, standing: Standing): void {
+    const { disks } = this.#parts.node.opened;
     // The narrowing of a pin is a change, so a round follows it.
-    if (standing.isRunning || !isDue || blobs.pins.keepsAll || node.opened.disks.hangs) return;
-    standing.isRunning = true;
-    void this.#collect(blobs, standing)
+    if (standing.running !== null || blobs.pins.keepsAll || disks.hangs) return;
+    standing.running = this.#collect(blobs, standing)
       .catch((error: unknown) => this.#report(blobs, error))
-      .finally(() => (standing.isRunning = false));
+      .finally(() => (standing.running = null));
   }
 
   async #collect(blobs: VolumeBlobs, standing: Standing): Promise<void> {
