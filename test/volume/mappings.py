@@ -8,8 +8,10 @@ import select
 import signal
 import socket
 import sqlite3
+import struct
 import sys
 import threading
+import time
 import traceback
 
 libc = ctypes.CDLL(None)
@@ -70,6 +72,36 @@ def read_in_epoll(file):
         signal.alarm(20)
         assert libc.epoll_wait(epoll.fileno(), ctypes.c_void_p(events), 1, -1) == 1
         signal.alarm(0)
+
+
+def read_after_stalled_write():
+    """Stalls a write after its first page, for longer than a file takes to count as idle."""
+    page = mmap.PAGESIZE
+    file = create('stalled')
+    os.write(file, b'a' * 2 * page)
+    shown = mmap.mmap(file, 0)
+    source = mmap.mmap(-1, 2 * page, mmap.MAP_PRIVATE)
+    source[:page] = b'b' * page
+    faults = stall_faults(ctypes.addressof(ctypes.c_char.from_buffer(source, page)))
+    writer = threading.Thread(target=os.pwrite, args=[file, source, 0])
+    writer.start()
+    os.read(faults, 32)
+    for _ in range(60):
+        time.sleep(0.05)
+        shown[0]
+    os.close(faults)
+    writer.join()
+    return os.pread(file, 1, 0).decode()
+
+
+def stall_faults(address):
+    """Whoever touches the page at this address waits until the result is closed; see userfaultfd(2)."""
+    number = {'x86_64': 323, 'aarch64': 282}[os.uname().machine]
+    faults = libc.syscall(number, os.O_CLOEXEC)
+    api, register, missing = 0xC018AA3F, 0xC020AA00, 1
+    fcntl.ioctl(faults, api, struct.pack('3Q', 0xAA, 0, 0))
+    fcntl.ioctl(faults, register, struct.pack('4Q', address, mmap.PAGESIZE, missing, 0))
+    return faults
 
 
 def is_opened_by_flush(names):

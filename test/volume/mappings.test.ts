@@ -111,6 +111,11 @@ os.read(stored, 1)`;
     assert.equal(found, `B${'A'.repeat(19)}`);
   });
 
+  await step('an idle file keeps the pages of a write that is on its way', async () => {
+    assert.equal(await ask('result = read_after_stalled_write()'), 'b');
+    await untilIdle(`['stalled']`);
+  });
+
   await step('a lease is found while /proc/PID/fdinfo waits for the mount', async () => {
     // The thread that reads /proc starts meanwhile.
     assert.equal(await ask(`os.read(create('first'), 1)`), 'done');

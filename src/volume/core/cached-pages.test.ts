@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { CachedPages, FLUSH_ROUNDS_MAX } from './cached-pages.ts';
+import { CachedPages } from './cached-pages.ts';
 
 const MIB = 1_048_576;
 
@@ -9,8 +9,7 @@ const MIB = 1_048_576;
 function flushesBeforeEviction(pages: CachedPages, size = 4096): number | null {
   pages.onUsed(size);
   for (let count = 0; count < 10_000; count++) {
-    if (pages.beginFlush({ size, nowMs: 200 * count })) return count;
-    pages.endFlush();
+    if (pages.onFlushed({ size, nowMs: 200 * count }) && pages.beginEviction()) return count;
     assert.equal(pages.isEmpty, false);
   }
   return null;
@@ -26,7 +25,7 @@ test('CachedPages evicts a file that is read again ever more rarely', () => {
   const pages = new CachedPages();
   for (const seconds of [1, 2, 4, 8, 16, 32, 64, 64]) {
     assert.equal(flushesBeforeEviction(pages), 5 * seconds);
-    pages.endFlush();
+    pages.endEviction();
     assert.equal(pages.isEmpty, true);
   }
 });
@@ -35,12 +34,6 @@ test('CachedPages counts a page that arrives during an eviction', () => {
   const pages = new CachedPages();
   assert.equal(flushesBeforeEviction(pages), 5);
   pages.onUsed(4096);
-  pages.endFlush();
+  pages.endEviction();
   assert.equal(pages.isEmpty, false);
-});
-
-test('CachedPages evicts nothing in the two flushes for which a write may wait', () => {
-  const pages = new CachedPages();
-  pages.onWriteWaiting();
-  assert.equal(flushesBeforeEviction(pages), 2 * FLUSH_ROUNDS_MAX);
 });

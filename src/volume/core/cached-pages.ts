@@ -7,9 +7,6 @@
  * flushes have cost more than reading it again would, and each eviction delays the next.
  */
 
-/** A flush closes a file at most so many times. */
-export const FLUSH_ROUNDS_MAX = 8;
-
 /** How long a file must be idle. The time doubles with each eviction. */
 const IDLE_MS = { first: 1000, max: 64_000 };
 
@@ -24,11 +21,9 @@ export class CachedPages {
   /** An upper bound, because the kernel drops pages without notice. */
   #bytes = 0;
   #state:
-    | { readonly kind: 'used' | 'evicting' }
+    | { readonly kind: 'used' | 'due' | 'evicting' }
     | { readonly kind: 'idle'; readonly sinceMs: number; closes: number } = { kind: 'used' };
   #idleMsMin = IDLE_MS.first;
-  /** For so many more closes, a call that waits for a flush may have a page locked. */
-  #lockedCloses = 0;
 
   get isEmpty(): boolean {
     return this.#bytes === 0;
@@ -40,27 +35,30 @@ export class CachedPages {
     this.#state = { kind: 'used' };
   }
 
-  /** A `write` waits for the running flush and the next. An eviction would wait for that call. */
-  onWriteWaiting(): void {
-    this.#lockedCloses = 2 * FLUSH_ROUNDS_MAX;
-  }
-
-  /** The flusher opens the file. Returns whether that call must evict the pages. */
-  beginFlush({ size, nowMs }: Readonly<Record<'size' | 'nowMs', number>>): boolean {
-    if (this.#state.kind !== 'idle') this.#state = { kind: 'idle', sinceMs: nowMs, closes: 0 };
+  /** The flusher has closed the file. Returns whether an eviction is due. */
+  onFlushed({ size, nowMs }: Readonly<Record<'size' | 'nowMs', number>>): boolean {
+    if (this.#state.kind === 'used') this.#state = { kind: 'idle', sinceMs: nowMs, closes: 0 };
+    if (this.#state.kind !== 'idle') return this.#state.kind === 'due';
     const bytes = Math.min(this.#bytes, size);
     const isIdle = nowMs - this.#state.sinceMs >= this.#idleMsMin;
     const isCheap = bytes <= Math.min(this.#state.closes * BYTES_PER_CLOSE, EVICTED_BYTES_MAX);
-    if (!isIdle || !isCheap || this.#lockedCloses > 0) return false;
+    this.#state.closes++;
+    if (!isIdle || !isCheap) return false;
+    this.#state = { kind: 'due' };
+    return true;
+  }
+
+  /** Returns whether the eviction is still due. The caller must then drop the pages. */
+  beginEviction(): boolean {
+    if (this.#state.kind !== 'due') return false;
     this.#state = { kind: 'evicting' };
     this.#idleMsMin = Math.min(2 * this.#idleMsMin, IDLE_MS.max);
     return true;
   }
 
-  /** The flusher closes the file. An eviction counts only if no page was used during it. */
-  endFlush(): void {
-    if (this.#lockedCloses > 0) this.#lockedCloses--;
-    if (this.#state.kind === 'idle') this.#state.closes++;
+  /** Call it after each attempt. An eviction counts only if no page was used during it. */
+  endEviction(): void {
     if (this.#state.kind === 'evicting') this.#bytes = 0;
+    this.#state = { kind: 'used' };
   }
 }

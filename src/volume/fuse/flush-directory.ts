@@ -10,11 +10,10 @@
  */
 
 import { FileError, MODE } from '../core/inode.ts';
-import type { Mappings } from '../core/mappings.ts';
 import type { ThreadId } from '../core/open-files.ts';
 import { type Attributes, type InodeNumber, ROOT } from '../core/protocol.ts';
-import type { Volume } from '../core/volume.ts';
-import { type FuseReply, type FuseRequest, OPENED } from './messages.ts';
+import { EVICTION_NAME, type EvictionParts, Evictions } from './evictions.ts';
+import { type FuseRequest, OPENED } from './messages.ts';
 import { OPCODE } from './opcodes.ts';
 import { WriteLeases } from './write-leases.ts';
 
@@ -22,14 +21,14 @@ import { WriteLeases } from './write-leases.ts';
 export interface FlushedRound {
   readonly kind: 'flushed';
   readonly inos: readonly InodeNumber[];
+  /** Whether the flusher must start a job; see `evictions.ts`. */
+  readonly evicts: boolean;
 }
 
 /** What a `FlushDirectory` works with. */
-export interface FlushDirectoryParts {
+export interface FlushDirectoryParts extends EvictionParts {
   readonly name: string;
-  readonly volume: Volume;
-  readonly mappings: Mappings;
-  readonly reply: FuseReply;
+  readonly nowMs: () => number;
   readonly onRound: (round: FlushedRound) => void;
 }
 
@@ -43,6 +42,7 @@ export const SYNC_NAME = 'sync';
 const DIRECTORY_INO = 2 ** 47;
 const END_INO = DIRECTORY_INO + 1;
 const SYNC_INO = DIRECTORY_INO + 2;
+const NEXT_INO = DIRECTORY_INO + 3;
 
 /** The core's handles begin with 1. */
 const HANDLE = 0;
@@ -52,20 +52,25 @@ const CHILD_HANDLE = 1;
 
 const OWNER_READS = 0o400;
 
-/** Answers the flusher's requests, which change nothing and never wait. */
+/** Answers the requests of the flusher and its job. They change nothing, and no round waits. */
 export class FlushDirectory {
   readonly #parts: FlushDirectoryParts;
   readonly #leases = new WriteLeases();
+  readonly #evictions: Evictions;
   #flusher: ThreadId | null = null;
   #flushed: InodeNumber[] = [];
   #leased: InodeNumber[] = [];
   #closing: InodeNumber | null = null;
-  #evicting: InodeNumber | null = null;
   /** Whether `SYNC_NAME` is open. With `last`, the round waits only for its release. */
   #sync: 'closed' | 'open' | 'last' = 'closed';
 
   constructor(parts: FlushDirectoryParts) {
+    const { mappings } = parts;
     this.#parts = parts;
+    this.#evictions = new Evictions(
+      parts,
+      (ino) => mappings.isMappable(ino) && !this.#leases.mayCover(ino, mappings.usersOf(ino)),
+    );
   }
 
   /** Whether the flusher has found the directory, and so needs the root's lock no more. */
@@ -78,25 +83,23 @@ export class FlushDirectory {
     return this.#closing;
   }
 
-  /** The file whose pages the flusher evicts. The flusher may wait for the lock of each page. */
-  get evicting(): InodeNumber | null {
-    return this.#evicting;
-  }
-
   isOfFlusher(request: FuseRequest): boolean {
-    return request.thread === this.#flusher;
+    return request.thread === this.#flusher || this.#evictions.isOfJob(request);
   }
 
-  /** Returns the reply, or null if the request is for the volume. */
-  answer(request: FuseRequest): Uint8Array | null {
-    if (!this.#isOwn(request)) return null;
+  /** Sends the reply, now or later. Returns false if the request is for the volume. */
+  take(request: FuseRequest): boolean {
+    const { reply, send } = this.#parts;
+    if (this.#evictions.take(request)) return true;
+    if (!this.#isOwn(request)) return false;
     try {
       this.#call(request);
-      return this.#parts.reply.finish(request, null);
+      send(reply.finish(request, null));
     } catch (error) {
       if (!(error instanceof FileError)) throw error;
-      return this.#parts.reply.finish(request, error.errno);
+      send(reply.finish(request, error.errno));
     }
+    return true;
   }
 
   /** Call it before the volume's reply to a request. */
@@ -118,21 +121,37 @@ export class FlushDirectory {
     if (request.ino === SYNC_INO) return this.#callOnSync(request);
     if (request.opcode === OPCODE.release) return null;
     this.#flusher ??= request.thread;
-    // Others can find the directory through /proc.
-    if (!this.isOfFlusher(request)) throw new FileError('ENOENT');
+    if (request.thread !== this.#flusher) return this.#callOfJob(request);
     switch (request.opcode) {
       case OPCODE.lookup:
         return this.#lookUp(request);
       case OPCODE.getattr:
         return this.#stat(request);
       case OPCODE.open:
-        return this.#open(request);
+        return this.#parts.reply.u64(HANDLE).u64(OPENED.keepCache);
       case OPCODE.flush:
         return this.#close(request);
       default:
         // A security module may ask for an extended attribute.
         throw new FileError('ENODATA');
     }
+  }
+
+  #callOfJob(request: FuseRequest): unknown {
+    const { reply, volume } = this.#parts;
+    const { opcode, ino } = request;
+    // Others can find the directory through /proc.
+    if (!this.#evictions.hasJob || ino === END_INO) throw new FileError('ENOENT');
+    if (opcode === OPCODE.getattr && ino === NEXT_INO) {
+      const size = Number(this.#evictions.next());
+      return reply.attributes({ ...ownAttributes(ino, request), size }, 'name');
+    }
+    if (opcode === OPCODE.getattr) return this.#stat(request);
+    if (opcode !== OPCODE.lookup) throw new FileError('ENODATA');
+    const name = request.text(0);
+    if (name === EVICTION_NAME.next) return reply.entry(ownAttributes(NEXT_INO, request), 'name');
+    const found = this.#evictions.lookUp(name, request.thread);
+    return reply.entry(volume.lookUpNumber(found), 'attributes');
   }
 
   #callOnSync(request: FuseRequest): unknown {
@@ -159,23 +178,18 @@ export class FlushDirectory {
     this.#sync = 'closed';
   }
 
-  /** Without `keepCache`, the kernel writes and drops all pages before `open` returns. */
-  #open({ ino }: FuseRequest): void {
-    const { reply, mappings, volume } = this.#parts;
-    const evicts = mappings.beginFlush(volume.attributes(ino), performance.now());
-    this.#evicting = evicts ? ino : null;
-    reply.u64(HANDLE).u64(evicts ? 0 : OPENED.keepCache);
-  }
-
   #close({ ino }: FuseRequest): void {
-    const { mappings, volume } = this.#parts;
-    mappings.endFlush(volume.attributes(ino));
-    this.#evicting = null;
+    const { mappings, volume, nowMs } = this.#parts;
+    if (mappings.onFlushed(volume.attributes(ino), nowMs())) this.#evictions.add(ino);
     this.#flushed.push(ino);
   }
 
   #endRound(): void {
-    this.#parts.onRound({ kind: 'flushed', inos: this.#flushed });
+    this.#parts.onRound({
+      kind: 'flushed',
+      inos: this.#flushed,
+      evicts: this.#evictions.takeJob(),
+    });
     this.#flushed = [];
     this.#leased = [];
     this.#closing = null;

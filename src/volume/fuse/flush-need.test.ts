@@ -36,7 +36,6 @@ function needOf(call: keyof typeof OPCODE, facts: Partial<FlushFacts>): FlushNee
     isLikeDisk: false,
     hasFlusher: true,
     closing: null,
-    evicting: null,
     closeLocks: false,
     ...facts,
   });
@@ -54,12 +53,6 @@ test('flushNeedOf() lets no call wait for a flush that needs its lock', () => {
 test('flushNeedOf() lets no commit wait for a flusher that closes its converted file', () => {
   assert.equal(needOf('fsync', { until: 'commit', closing: 0, closeLocks: true }), 'bypass');
   assert.equal(needOf('fsync', { until: 'commit', closing: 0, closeLocks: false }), 'flush');
-});
-
-test('flushNeedOf() lets no write wait for a flusher that evicts its file', () => {
-  assert.equal(needOf('write', { until: 'pace', evicting: 0 }), 'none');
-  assert.equal(needOf('write', { until: 'majority', evicting: 0 }), 'bypass');
-  assert.equal(needOf('write', { until: 'pace', evicting: 1 }), 'flush');
 });
 
 test('flushNeedOf() spares the sync of a file while none is known to be mapped', () => {

@@ -42,6 +42,11 @@ export class FuseRequest {
     return this.#bytes.buffer === buffer.buffer;
   }
 
+  /** Returns a request that outlasts the next one in the same buffer. */
+  copy(): FuseRequest {
+    return new FuseRequest(Buffer.from(this.#bytes));
+  }
+
   /** Puts the request's number into its reply. */
   address(reply: Buffer): void {
     reply.writeInt32LE(this.#bytes.readInt32LE(8), 8);

@@ -14,6 +14,7 @@ import { QuorliteError } from '../../../base/pure/errors.ts';
 import type { Scope } from '../../../base/system/scope.ts';
 import { SYSTEM_ENVIRONMENT } from '../../../base/system/system-programs.ts';
 import type { InodeNumber } from '../../core/protocol.ts';
+import { EVICTION_NAME } from '../../fuse/evictions.ts';
 import { END_NAME, SYNC_NAME } from '../../fuse/flush-directory.ts';
 
 /** Where a flusher works. */
@@ -26,11 +27,30 @@ export interface FlusherSite {
   readonly name: string;
 }
 
-/** Each line is a round. The mount reports which files were closed, so errors are of no use. */
+/**
+ * The job of fuse/evictions.ts. Its `open` must get descriptor 3 at once: a shell would otherwise
+ * close another, which waits for the file's lock before Linux 5.16.
+ */
+const EVICT = `evict() {
+  exec 3<&-
+  while test -s ${EVICTION_NAME.next}; do
+    { sync ${EVICTION_NAME.lock}; test -e ${EVICTION_NAME.unlocked}; } &
+    test -e ${EVICTION_NAME.opened} 3<${EVICTION_NAME.open}
+    wait
+    test -e ${EVICTION_NAME.lock}; test -e ${EVICTION_NAME.open}
+  done
+}`;
+
+/** The line that starts that job. With `command eval`, the flusher survives a failed fork. */
+const EVICT_LINE = 'evict';
+
+/** Other lines are rounds. The mount reports which files were closed, so errors are of no use. */
 const SCRIPT = `trap '' TERM HUP INT USR1
 until cd -P "$1/$NAME"; do shift; test $# != 0 || exit; done
 exec 2>/dev/null
+${EVICT}
 while read -r files; do
+  if test "$files" = ${EVICT_LINE}; then wait; command eval 'evict &'; continue; fi
   missed=
   for file in $files; do command exec 3<"$file" && exec 3<&- || missed=yes; done
   if test "$missed" && command exec 3<${SYNC_NAME}; then
@@ -66,6 +86,11 @@ export class Flusher {
   /** Begins a round, whose end the mount reports. */
   begin(inos: Iterable<InodeNumber>): void {
     this.#input.write(`${[...inos].join(' ')}\n`);
+  }
+
+  /** Starts the job that evicts idle files. The last one must have no file left. */
+  evict(): void {
+    this.#input.write(`${EVICT_LINE}\n`);
   }
 }
 
