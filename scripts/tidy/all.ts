@@ -19,6 +19,7 @@ import {
 } from './repository.ts';
 import { checkScopes } from './scopes.ts';
 import { checkSizes } from './sizes.ts';
+import { checkSpace } from './space.ts';
 import { checkStdio } from './stdio.ts';
 import { checkWords } from './words.ts';
 import { checkWriters } from './writers.ts';
@@ -39,6 +40,7 @@ export const CHECKS: Readonly<Record<string, Check>> = {
   places: checkPlaces,
   scopes: checkScopes,
   sizes: checkSizes,
+  space: checkSpace,
   stdio: checkStdio,
   words: checkWords,
   writers: checkWriters,

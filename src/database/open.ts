@@ -1,5 +1,6 @@
 import { dirname } from 'node:path';
 
+import { accountOf } from '../base/disk/account.ts';
 import type { Disk } from '../base/disk/disk.ts';
 import type { Clock } from '../base/pure/clock.ts';
 import type { Logger } from '../base/pure/logger.ts';
@@ -188,7 +189,7 @@ function machineOn(main: MainFile, options: OpenDatabaseOptions): DatabaseMachin
     handOverChanges: options.handOverChanges,
     onSnapshot: options.onSnapshot,
     onDamagedPage: options.onDamagedPage,
-    freeBytes: () => disk.freeBytes(directory),
+    freeBytes: () => accountOf(disk).freeBytes(directory),
     sqlite,
     makeLongWork: (versions) =>
       longWorkOf(pool, { versions, main, directory: dirname(spillPath), rules: options.rules }),

@@ -5,6 +5,8 @@ import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
+import { accountOf } from '../../src/base/disk/account.ts';
+import { NodeDisk } from '../../src/base/disk/node-disk.ts';
 import { silentLogger } from '../../src/base/pure/logger.ts';
 import { openBackupStore } from '../../src/cluster/backups/open-store.ts';
 import { BackupSchedule } from '../../src/cluster/backups/schedule.ts';
@@ -38,7 +40,7 @@ test('a database is backed up after it changes, and can sleep afterwards', async
     },
     databases,
     store: openBackupStore({ type: 'file', directory }, t.signal),
-    spool: new FileSpool(cluster.root, silentLogger),
+    spool: new FileSpool(cluster.root, silentLogger, () => accountOf(new NodeDisk())),
     logger: silentLogger,
   };
   const schedule = new BackupSchedule(options);

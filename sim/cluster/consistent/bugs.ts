@@ -60,7 +60,7 @@ export const CONSISTENT_BUGS: Readonly<Record<string, Bug>> = {
   'consistent: a recovery keeps as much room free as a node that serves': {
     story: 'consistent/aimed/checkpoint',
     seed: 2,
-    edits: [['base/disk/free-space.ts', 'recovering.has(disk)', 'false']],
+    edits: [['base/disk/account.ts', 'this.#markBytes = FREE_BYTES.recovery;', '']],
   },
   'consistent: groups that are set aside are released without a proof': {
     story: 'consistent/aimed/snapshot',

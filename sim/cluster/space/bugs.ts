@@ -29,6 +29,14 @@ export const SPACE_BUGS: Readonly<Record<string, Bug>> = {
     story: 'space/calm-limit',
     edits: [['cluster/databases/drops.ts', 'return warnings;', 'return [];']],
   },
+  'space: two uploads get the same room': {
+    story: 'src/database/load/upload.test.ts',
+    edits: [['base/disk/account.ts', 'this.#reservations.add(promised)', 'void promised']],
+  },
+  'space: two snapshots get the same room': {
+    story: 'src/replication/journal/snapshots.test.ts',
+    edits: [['replication/journal/transfer-room.ts', '+= transfer.partial.missingBytes', '+= 0']],
+  },
   'space: a restart forgets the undos': {
     story: 'space/restart',
     edits: [[STORE, "if (kind === 'undo' || kind === 'load')", 'if (false)']],

@@ -6,17 +6,35 @@
  * failing with `disk-full`, and each writer must survive that.
  */
 
-import { type DiskBalance, unpromisedBytesOf } from '../pure/disk-balance.ts';
+import {
+  type ClaimedRoom,
+  type DiskBalance,
+  unpromisedBytesOf,
+  unwrittenBytesOf,
+} from '../pure/disk-balance.ts';
 import { QuorliteError } from '../pure/errors.ts';
 import type { Disk } from './disk.ts';
 import { FREE_BYTES } from './free-space.ts';
 
 const MEBIBYTE = 1024 * 1024;
 
+/**
+ * Whose room work must leave, besides that of the checkpoints. `accepted` work is in a log already,
+ * and leaves no other. A `copy` leaves all reservations. It may be a step of a fork, load or
+ * restore, so the room that those have claimed is open to it. `new` work leaves that too.
+ */
+export type DiskWork = 'accepted' | 'copy' | 'new';
+
 /** Room that is promised to one piece of work, until it is disposed of. */
 export interface Reservation extends Disposable {
   /** Call it after each write. The free space now shows those bytes, so the promise shrinks. */
   onWritten(bytes: number): void;
+  /**
+   * Raises the promise to at least `bytes`, and checks that the disk still has room for all of it.
+   *
+   * @throws {QuorliteError} `disk-full`; the promise then stays as it was
+   */
+  renew(bytes: number): void;
 }
 
 /** Files that a node may delete to make room. */
@@ -44,6 +62,7 @@ export class DiskAccount {
   readonly #disk: Disk;
   readonly #debts = new Set<() => number>();
   readonly #reservations = new Set<() => number>();
+  readonly #claims = new Set<() => readonly ClaimedRoom[]>();
   readonly #discardables = new Set<Discardable>();
   #markBytes: number = FREE_BYTES.temporary;
 
@@ -66,7 +85,7 @@ export class DiskAccount {
     return this.#disk.freeBytes(path);
   }
 
-  /** Returns the free space that no other work needs. It is negative if the disk is overdrawn. */
+  /** Returns the free space that is neither owed nor reserved. It may be negative. */
   unpromisedBytes(path: string): number {
     return unpromisedBytesOf({ ...this.#promises(path), discardableBytes: 0 }, 'new');
   }
@@ -77,23 +96,59 @@ export class DiskAccount {
     return { ...this.#promises(path), discardableBytes };
   }
 
+  /** Returns the free space that `work` may take, with the mark that it must leave. */
+  availableBytes(path: string, work: DiskWork): number {
+    const balance = { ...this.#promises(path), discardableBytes: 0 };
+    const bytes = unpromisedBytesOf(balance, work === 'accepted' ? 'accepted' : 'new');
+    if (work !== 'new') return bytes;
+    const claims = [...this.#claims].flatMap((current) => current());
+    return bytes - unwrittenBytesOf(claims, bytes);
+  }
+
   /**
-   * Promises `bytes` to new work, such as an upload or a copy. It deletes nothing.
+   * Promises `bytes` to work such as an upload or a copy. It deletes nothing. Only the step that
+   * writes should call it, so that no bytes count twice.
    *
    * @throws {QuorliteError} `disk-full` if that would leave too little for the logs
    */
-  reserve(path: string, bytes: number): Reservation {
-    const availableBytes = Math.max(0, this.unpromisedBytes(path));
-    const neededBytes = bytes + this.#markBytes;
-    if (neededBytes > availableBytes) throw tooLittleSpace({ neededBytes, availableBytes });
-    let leftBytes = bytes;
-    const promise = this.promise(() => leftBytes);
-    return {
-      onWritten: (writtenBytes) => {
-        leftBytes = Math.max(0, leftBytes - writtenBytes);
-      },
-      [Symbol.dispose]: () => promise[Symbol.dispose](),
+  reserve(path: string, bytes: number, work: DiskWork = 'new'): Reservation {
+    const room = this.begin(path, work);
+    room.renew(bytes);
+    return room;
+  }
+
+  /** Returns an empty reservation, for work that learns its size as it goes. */
+  begin(path: string, work: DiskWork): Reservation {
+    let leftBytes = 0;
+    const promised = (): number => leftBytes;
+    const setLeft = (bytes: number): void => {
+      leftBytes = bytes;
+      if (bytes > 0) this.#reservations.add(promised);
+      else this.#reservations.delete(promised);
     };
+    return {
+      renew: (bytes) => {
+        const wantedBytes = Math.max(leftBytes, bytes);
+        const ownBytes = work === 'accepted' ? 0 : leftBytes;
+        this.#require(wantedBytes, this.availableBytes(path, work) + ownBytes);
+        setLeft(wantedBytes);
+      },
+      onWritten: (bytes) => setLeft(Math.max(0, leftBytes - bytes)),
+      [Symbol.dispose]: () => setLeft(0),
+    };
+  }
+
+  /**
+   * Throws as `reserve` does, but promises nothing. Use it for bytes that are written in the same
+   * turn of the event loop, or to refuse early what a later step would fail to reserve.
+   */
+  requireRoom(path: string, bytes: number, work: DiskWork): void {
+    this.#require(bytes, this.availableBytes(path, work));
+  }
+
+  /** Keeps `new` work out of the room of the copies that `current` returns. */
+  honor(current: () => readonly ClaimedRoom[]): Disposable {
+    return addTo(this.#claims, current);
   }
 
   /** Counts what `leftBytes` returns as reserved. The caller has found the room itself. */
@@ -125,6 +180,12 @@ export class DiskAccount {
         this.#markBytes = FREE_BYTES.temporary;
       },
     };
+  }
+
+  #require(bytes: number, roomBytes: number): void {
+    const neededBytes = bytes + this.#markBytes;
+    const availableBytes = Math.max(0, roomBytes);
+    if (neededBytes > availableBytes) throw tooLittleSpace({ neededBytes, availableBytes });
   }
 
   #promises(path: string): Omit<DiskBalance, 'discardableBytes'> {

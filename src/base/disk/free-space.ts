@@ -56,29 +56,6 @@ export const FREE_BYTES: Readonly<Record<DiskUser, number>> = {
   writes: 32 * MEBIBYTE,
 };
 
-const recovering = new WeakSet<Disk>();
-
-/** Lowers the mark of `checkFreeSpace` on a disk to that of a recovery, until it is disposed of. */
-export function useRoomOfRecovery(disk: Disk): Disposable {
-  recovering.add(disk);
-  return { [Symbol.dispose]: () => void recovering.delete(disk) };
-}
-
-/**
- * Checks that writing `bytes` to `path` leaves enough free space for the journal and the databases.
- *
- * @throws {QuorliteError} `disk-full` if it does not
- */
-export function checkFreeSpace(disk: Disk, path: string, bytes: number): void {
-  const free = disk.freeBytes(path);
-  const keptBytes = recovering.has(disk) ? FREE_BYTES.recovery : FREE_BYTES.temporary;
-  if (free - bytes >= keptBytes) return;
-  const needed = Math.ceil((bytes + keptBytes) / MEBIBYTE);
-  const available = Math.floor(free / MEBIBYTE);
-  const text = `${needed} MiB of free disk space is needed, but only ${available} MiB is available`;
-  throw new QuorliteError('disk-full', text);
-}
-
 /** Returns an amount in bytes, for the file system of `path`. @throws {QuorliteError} `disk` */
 export function bytesOfAmount(disk: Disk, path: string, amount: DiskAmount): number {
   if (amount.kind === 'bytes') return amount.bytes;

@@ -49,3 +49,22 @@ export function verdictOn(request: RoomRequest, balance: DiskBalance): RoomVerdi
     return { kind: 'fits after discarding', lackingBytes };
   return { kind: 'refused', lackingBytes: lackingBytes - balance.discardableBytes };
 }
+
+/** The room of a fork, load or restore, which many steps on this node fill. */
+export interface ClaimedRoom {
+  readonly grantedBytes: number;
+  /** The free space that the complete copy is expected to leave. */
+  readonly leftBytes: number;
+}
+
+/**
+ * Returns how much of `unpromisedBytes` the claimed copies have yet to take. What their steps have
+ * written or reserved is not in that figure, and so does not count twice. Nobody knows which copy a
+ * step serves, so other work that began after a claim counts as such a step too.
+ */
+export function unwrittenBytesOf(claims: readonly ClaimedRoom[], unpromisedBytes: number): number {
+  if (claims.length === 0) return 0;
+  const grantedBytes = claims.reduce((sum, one) => sum + one.grantedBytes, 0);
+  const leftBytes = Math.min(...claims.map((one) => one.leftBytes));
+  return Math.min(grantedBytes, Math.max(0, unpromisedBytes - leftBytes));
+}

@@ -9,6 +9,7 @@ import {
 } from '../../application/launch/inspection.ts';
 import { accountToRunAs, readProfile } from '../../application/launch/profile/profile.ts';
 import { routesOf } from '../../application/proxy/routes.ts';
+import { accountOf } from '../../base/disk/account.ts';
 import { bytesOfAmount } from '../../base/disk/free-space.ts';
 import { NodeDisk } from '../../base/disk/node-disk.ts';
 import {
@@ -239,7 +240,7 @@ function checkDisk(options: ServeOptions): readonly Finding[] {
   const keepFree = options.keepFree ?? defaultKeepFree(options);
   const keepFreeBytes = bytesOfAmount(disk, directory, keepFree);
   return [
-    judgeSpace({ diskFreeBytes: disk.freeBytes(directory), keepFreeBytes }),
+    judgeSpace({ diskFreeBytes: accountOf(disk).freeBytes(directory), keepFreeBytes }),
     judgeSync(measureSyncs(directory).percentileMs(0.5)),
   ];
 }

@@ -4,6 +4,7 @@
  * later leader goes on where an earlier one has stopped, and no client can take one meanwhile.
  */
 
+import { accountOf } from '../../base/disk/account.ts';
 import { CleanupStack } from '../../base/pure/cleanup-stack.ts';
 import { isOutcomeUnknown, isWorthRetry } from '../../base/pure/error-table.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
@@ -279,6 +280,13 @@ export class ClusterRestore {
     });
   }
 
+  /** Publishing the pages may copy them. @throws {QuorliteError} `disk-full` */
+  #makePagesToPublish(bytes: number): PageFile {
+    const { disk, directory } = this.#parts.node.uploads;
+    accountOf(disk).requireRoom(directory, 2 * bytes, 'copy');
+    return makePages(this.#parts, bytes);
+  }
+
   async #fill(name: string): Promise<void> {
     const parts = this.#parts;
     const { agent, node, table, logger } = parts;
@@ -288,7 +296,7 @@ export class ClusterRestore {
       const choice = databases.get(name);
       if (choice === undefined || reader === null)
         throw refusalOf(name, 'the archive no longer has it');
-      const source = { reader, makePages: (bytes: number) => makePages(parts, 2 * bytes) };
+      const source = { reader, makePages: (bytes: number) => this.#makePagesToPublish(bytes) };
       const { state, loss } = await rebuildIntact(source, name, choice);
       if (loss !== null && !this.#source.allowsEarlier && !isVolumeFile(choice)) {
         state?.pages[Symbol.dispose]();

@@ -1,3 +1,5 @@
+import { accountOf } from '../../base/disk/account.ts';
+import { must } from '../../base/pure/assert.ts';
 import type { Environment } from '../../base/pure/fields.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { isOperational } from '../../base/system/failures.ts';
@@ -51,7 +53,10 @@ export class AutoBackups {
       if (ports !== null) return new BackupSchedule({ ...ports, databases, logger });
       if (plan === null) return null;
       const store = openBackupStore(plan.place, this.#stopping.signal);
-      const spool = new FileSpool(directory, logger);
+      const spool = new FileSpool(directory, logger, () => {
+        const { parts } = must(databases.scheduler, () => 'A backup has no scheduler');
+        return accountOf(parts.node.opened.disk);
+      });
       return new BackupSchedule({ plan, store, spool, databases, logger });
     };
     this.initialFile = restore && this.#initialFileOf(restore);

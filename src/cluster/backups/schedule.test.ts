@@ -5,6 +5,8 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { test, type TestContext } from 'node:test';
 
+import { accountOf } from '../../base/disk/account.ts';
+import { NodeDisk } from '../../base/disk/node-disk.ts';
 import { recordingLogger } from '../../base/pure/logger.suite.ts';
 import { silentLogger } from '../../base/pure/logger.ts';
 import { Scope } from '../../base/system/scope.ts';
@@ -20,7 +22,7 @@ test('FileSpool.clear() only warns if it cannot remove its temporary file', asyn
   const lines: string[] = [];
   // Removing it fails because it is a directory.
   await mkdir(join(directory, 'backup.tmp'));
-  await new FileSpool(directory, recordingLogger(lines)).clear();
+  await new FileSpool(directory, recordingLogger(lines), () => accountOf(new NodeDisk())).clear();
   assert.match(lines.join(), /^warn Cannot remove the temporary backup file/);
 });
 
@@ -63,7 +65,7 @@ async function backUpOnce(
     plan: { place: { type: 'file', directory }, name: 'db', intervalMs: 1000, databases: ['*'] },
     databases: { main, find: () => main, known, knownAs, origin: () => ({ clusters: [] }) },
     store: openBackupStore({ type: 'file', directory }, end.signal),
-    spool: new FileSpool(directory, silentLogger),
+    spool: new FileSpool(directory, silentLogger, () => accountOf(new NodeDisk())),
     logger: { ...silentLogger, info: () => end.abort(), warn: () => end.abort() },
   } as unknown as ScheduleOptions).run(scheduler as never, end.signal);
   return (await readdir(directory)).filter((name) => name.endsWith('_db'));

@@ -1,10 +1,11 @@
 /** A backup is written to a local file first, so that a slow upload does not block its database. */
 
-import { open, readdir, rm, statfs } from 'node:fs/promises';
+import { open, readdir, rm } from 'node:fs/promises';
 import path from 'node:path';
 import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 
+import type { DiskAccount } from '../../base/disk/account.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { LargeFile } from '../../base/system/large-file.ts';
@@ -27,13 +28,16 @@ export interface BackupSpool {
 export class FileSpool implements BackupSpool {
   readonly #directory: string;
   readonly #logger: Logger;
+  readonly #account: () => DiskAccount;
   /** The end of each backup that is under way, with the size of its database. */
   readonly #running = new Map<Promise<void>, number>();
   #files = 0;
 
-  constructor(directory: string, logger: Logger) {
+  /** `account` is first called for a backup, when the node is open. */
+  constructor(directory: string, logger: Logger, account: () => DiskAccount) {
     this.#directory = directory;
     this.#logger = logger;
+    this.#account = account;
   }
 
   async clear(): Promise<void> {
@@ -46,11 +50,24 @@ export class FileSpool implements BackupSpool {
   }
 
   async use<T>(bytes: number, work: (save: SaveBackup) => Promise<T>): Promise<T> {
+    while (!this.#hasRoomFor(bytes)) {
+      if (this.#running.size === 0)
+        throw new Error('this node has too little free disk space for a copy of the database');
+      await Promise.race(this.#running.keys());
+    }
     const ended = Promise.withResolvers<void>();
-    await this.#reserve(bytes, ended.promise);
+    this.#running.set(ended.promise, bytes);
+    let leftBytes = (): number => bytes;
+    using _room = this.#account().promise(() => leftBytes());
     const file = path.join(this.#directory, `${PREFIX}.${this.#files++}`);
     try {
-      return await work((pieces, signal) => save(file, pieces, signal));
+      return await work(async (pieces, signal) => {
+        const written = new LargeFile(file);
+        leftBytes = () => Math.max(0, bytes - written.length);
+        await pipeline(pieces, written, { signal });
+        leftBytes = () => 0;
+        return { bytes: written.length, read: (range) => readRange(file, range) };
+      });
     } finally {
       await rm(file, { force: true }).catch((error: unknown) => this.#warn(error));
       this.#running.delete(ended.promise);
@@ -58,17 +75,10 @@ export class FileSpool implements BackupSpool {
     }
   }
 
-  /** Waits for other backups to end, if the disk has no room beside them. */
-  async #reserve(bytes: number, ended: Promise<void>): Promise<void> {
-    for (;;) {
-      const { bavail, bsize } = await statfs(this.#directory);
-      const needed = this.#running.values().reduce((sum, other) => sum + other, bytes);
-      if (bavail * bsize >= 2 * needed) break;
-      if (this.#running.size === 0)
-        throw new Error('this node has too little free disk space for a copy of the database');
-      await Promise.race(this.#running.keys());
-    }
-    this.#running.set(ended, bytes);
+  /** Backups leave as much free as they take. So a small one works on an almost full disk. */
+  #hasRoomFor(bytes: number): boolean {
+    const leftBytes = this.#account().availableBytes(this.#directory, 'new') - bytes;
+    return leftBytes >= this.#running.values().reduce((sum, other) => sum + other, bytes);
   }
 
   #warn(error: unknown): void {
@@ -76,12 +86,7 @@ export class FileSpool implements BackupSpool {
   }
 }
 
-async function save(name: string, pieces: Readable, signal: AbortSignal): Promise<Content> {
-  const written = new LargeFile(name);
-  await pipeline(pieces, written, { signal });
-  const read = async ({ offset, bytes }: Range): Promise<Uint8Array> => {
-    await using file = await open(name);
-    return (await file.read(new Uint8Array(bytes), { position: offset })).buffer;
-  };
-  return { bytes: written.length, read };
+async function readRange(name: string, { offset, bytes }: Range): Promise<Uint8Array> {
+  await using file = await open(name);
+  return (await file.read(new Uint8Array(bytes), { position: offset })).buffer;
 }

@@ -1,3 +1,4 @@
+import { accountOf } from '../../base/disk/account.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import type { Parts } from './parts.ts';
@@ -6,7 +7,7 @@ import type { Parts } from './parts.ts';
 export function freeBytesOf({ node }: Parts): number {
   const { disk, disks, space, storage, handoff } = node.opened;
   if (space.low) return 0;
-  const free = disks.hangs ? space.freeBytes : disk.freeBytes(storage.directory.path);
+  const free = disks.hangs ? space.freeBytes : accountOf(disk).freeBytes(storage.directory.path);
   // What a witness keeps for another node never makes a volume refuse a write.
   if (handoff !== undefined) return free + handoff.reclaimableBytes;
   return growthsOf(node).reduce((left, { bytes }) => left - Math.max(0, bytes), free);

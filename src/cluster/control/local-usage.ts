@@ -1,5 +1,6 @@
 /** Measures what placement needs to know of this node. */
 
+import { accountOf } from '../../base/disk/account.ts';
 import { fileBytes } from '../../base/disk/free-space.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { hexadecimal } from '../../base/pure/prng.ts';
@@ -69,7 +70,7 @@ export class LocalUsage {
       ({ placement }) => placement?.goal?.includes(node.incarnation) === true,
     );
     return {
-      freeBytes: space.low ? 0 : disk.freeBytes(storage.directory.path),
+      freeBytes: space.low ? 0 : accountOf(disk).freeBytes(storage.directory.path),
       cursor: { process: this.#process, change: this.#change },
       sizes: candidates.filter(([, one]) => one.change > since).map(([id, { size }]) => [id, size]),
       arrivals: arriving.map(({ id }) => [id, this.#arrivalOf(id)]),

@@ -3,6 +3,7 @@ import { moved } from '../../database/state/failure.ts';
 import type { WriteCopy } from '../../replication/host/groups/found-on-copy.ts';
 import type { Named } from '../control/agent.ts';
 import type { Parts } from '../control/parts.ts';
+import { requireRoomForCopy } from '../local/reserve-room.ts';
 
 /** Timeout for catching up with the leader. */
 const CATCH_UP_MS = 5000;
@@ -20,7 +21,7 @@ export async function copying(
   return use(async (database) => {
     await database.caughtUp(CATCH_UP_MS);
     const { databaseBytes } = database.status();
-    node.checkFreeSpace(databaseBytes);
+    requireRoomForCopy(node.opened, databaseBytes);
     const write: WriteCopy = (path) => use((source) => source.copy(path, epoch, gap));
     return { write, bytes: databaseBytes, isEmpty: databaseBytes === 0 && database.pragmas === 0 };
   });

@@ -25,6 +25,7 @@ import { after, type LoadParts } from '../history/publish.ts';
 import { warningsOf } from '../history/undos.ts';
 import { INDEX_GAP } from '../local/log-indexes.ts';
 import type { DatabaseRegistry, LoadOptions } from '../local/registry.ts';
+import { requireRoomForCopy } from '../local/reserve-room.ts';
 import type { Management } from './member.ts';
 
 /** A script of this size runs on a copy even if the database is larger. */
@@ -166,7 +167,7 @@ class Load implements Disposable {
     await held.use(async (database) => {
       let [index, pragmas] = [0, 0];
       const write: WriteCopy = async (path) => {
-        node.checkFreeSpace(database.status().databaseBytes);
+        requireRoomForCopy(node.opened, database.status().databaseBytes);
         const staged = await this.#upload.stageOn((to) => database.copy(to, epoch, INDEX_GAP));
         [outcome, index, pragmas] = [staged.outcome, staged.mark.index - INDEX_GAP, staged.pragmas];
         if ('error' in outcome) throw new Unused();

@@ -1,4 +1,4 @@
-import { checkFreeSpace } from '../../base/disk/free-space.ts';
+import { accountOf } from '../../base/disk/account.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { waitUntil } from '../../base/pure/polling.ts';
@@ -117,12 +117,16 @@ export async function rebuildIn(
 
 /** Creates a temporary file for `bytes` of pages. @throws {QuorliteError} `disk-full` */
 export function makePages({ node }: Pick<Parts, 'node'>, bytes: number): PageFile {
-  checkFreeSpace(node.uploads.disk, node.uploads.directory, bytes);
-  return makeSparsePages({ node });
+  const { disk, directory } = node.uploads;
+  const room = accountOf(disk).reserve(directory, bytes, 'copy');
+  return new PageFile(disk, newPathIn(node.uploads), room);
 }
 
 /** Like `makePages`, for pages that are borrowed. It works on a full disk too. */
 export function makeSparsePages({ node }: Pick<Parts, 'node'>): PageFile {
-  const { disk, directory, random } = node.uploads;
-  return new PageFile(disk, `${directory}/upload-${hexadecimal(random, 16)}-past.tmp`);
+  return new PageFile(node.uploads.disk, newPathIn(node.uploads));
+}
+
+function newPathIn({ directory, random }: Parts['node']['uploads']): string {
+  return `${directory}/upload-${hexadecimal(random, 16)}-past.tmp`;
 }

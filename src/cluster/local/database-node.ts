@@ -123,6 +123,7 @@ export class DatabaseNode {
     const { logger, historyBytesMax: bytesMax = 0 } = options;
     const paths = { path: `${storage.directory.path}/history`, temporaryPath: place.directory };
     this.history = new HistoryStore({ disk, clock, logger, bytesMax, ...paths });
+    this.history.joinAccount();
     this.blobs = new NodeBlobs(node, options);
     followFreeLine(this, node);
     this.rules = new DatabaseRules(options, clock);
@@ -392,11 +393,6 @@ export class DatabaseNode {
   /** Whether every database records its changes, whatever its settings say. */
   get keepsChanges(): boolean {
     return this.options.keepsChanges;
-  }
-
-  /** @throws {QuorliteError} `disk-full` if writing `bytes` would leave too little free space */
-  checkFreeSpace(bytes: number): void {
-    this.#node.checkFreeSpace(bytes);
   }
 
   /** Removes a group that has ended, with its data. `row` is null if the catalog has no name. */

@@ -3,7 +3,7 @@
  * a backup, a fork or a client's replica, gets their bytes *inlined* in a temporary file.
  */
 
-import { checkFreeSpace } from '../../base/disk/free-space.ts';
+import { accountOf } from '../../base/disk/account.ts';
 import { finished } from '../../base/disk/task.ts';
 import { must } from '../../base/pure/assert.ts';
 import { CleanupStack } from '../../base/pure/cleanup-stack.ts';
@@ -142,8 +142,10 @@ export class WholeCopies {
     const inline = must(this.#inline, () => 'The node cannot inline blobs');
     const pace = new Pace(clock, signal);
     await pin.keepOnly(liveBlobsIn(source), pace);
-    checkFreeSpace(disk, directory, await inlinedBytesOf(source, pace));
-    const pages = new PageFile(disk, `${directory}/upload-${hexadecimal(random, 16)}-whole.tmp`);
+    const bytes = await inlinedBytesOf(source, pace);
+    using room = accountOf(disk).reserve(directory, bytes, 'copy');
+    const path = `${directory}/upload-${hexadecimal(random, 16)}-whole.tmp`;
+    const pages = new PageFile(disk, path, room);
     try {
       for (const piece of filePieces(source, { format: 'delete' })) {
         pages.fill(pages.pageCount + 1, piece);

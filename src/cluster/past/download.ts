@@ -1,4 +1,4 @@
-import { checkFreeSpace } from '../../base/disk/free-space.ts';
+import { accountOf } from '../../base/disk/account.ts';
 import { finished } from '../../base/disk/task.ts';
 import { ByteReader } from '../../base/pure/bytes.ts';
 import type { GroupId, NodeId } from '../../base/pure/ids.ts';
@@ -45,7 +45,7 @@ export async function downloadItem(
       const reader = new ByteReader(await link.read(from, { kind: 'read', group, item, cursor }));
       cursor = reader.u53();
       const bytes = reader.raw(reader.left);
-      checkFreeSpace(disk, directory, bytes.length);
+      accountOf(disk).requireRoom(directory, bytes.length, 'new');
       file.write(bytes, size);
       size += bytes.length;
       if (cursor === 0 || size - syncedSize >= SYNC_EVERY_BYTES) {

@@ -6,6 +6,7 @@ import { checkSegment } from '../../replication/journal/segment-check.ts';
 import { segmentName } from '../../replication/journal/segment.ts';
 import type { Entry } from '../../replication/raft/entry.ts';
 import type { Parts } from '../control/parts.ts';
+import { reserveRoom } from '../local/reserve-room.ts';
 import type { ItemScan, RepairOutcome, ScrubKind, ScrubSubject } from './kind.ts';
 
 const IDENTIFICATION = 'quorlite.json';
@@ -53,7 +54,7 @@ export class JournalKind implements ScrubKind {
       repaired.push(`${directory.path}/${IDENTIFICATION}`);
     }
     if (!renewal.isMetaIntact) {
-      node.checkFreeSpace(0);
+      using _room = reserveRoom(node.opened, 0, 'new');
       await new Promise<void>((done) => renewal.rewriteMeta(done));
       repaired.push(directory.metaPath);
     }
@@ -84,7 +85,7 @@ export class JournalKind implements ScrubKind {
     const { node } = this.#parts;
     const { renewal } = node.opened.storage.journal;
     // A journal that finds no room stops the node.
-    node.checkFreeSpace(renewal.neededBytes);
+    using _room = reserveRoom(node.opened, renewal.neededBytes, 'new');
     const isDone = await new Promise<boolean>((done) =>
       renewal.replaceSegments(damaged, (range) => this.#entriesOf(range), done),
     );

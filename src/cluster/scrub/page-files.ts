@@ -1,5 +1,5 @@
+import { accountOf } from '../../base/disk/account.ts';
 import type { Disk } from '../../base/disk/disk.ts';
-import { checkFreeSpace } from '../../base/disk/free-space.ts';
 import { readPart, sizeLeft } from '../../base/disk/read-part.ts';
 import { finished, synced, type Task } from '../../base/disk/task.ts';
 import { equalBytes } from '../../base/pure/bytes.ts';
@@ -124,7 +124,7 @@ export class PageFiles {
     });
     if (fitting.length === 0) return 0;
     if (sizeLeft(this.#disk, directory.pathOf('main.db')) < sums.pageCount * PAGE_BYTES)
-      checkFreeSpace(this.#disk, directory.path, fitting.length * PAGE_BYTES);
+      accountOf(this.#disk).requireRoom(directory.path, fitting.length * PAGE_BYTES, 'new');
     const isNew = !directory.exists('main.db');
     const file = isNew ? directory.create('main.db') : directory.open('main.db');
     try {

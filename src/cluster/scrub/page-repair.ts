@@ -18,6 +18,7 @@ import type { MainFile } from '../../sqlite/pages/main-file.ts';
 import type { StoredState } from '../../sqlite/pages/state-record.ts';
 import { STEP_MS } from '../control/parts.ts';
 import { checkpoint, makePages } from '../history/local-history.ts';
+import { reserveRoom } from '../local/reserve-room.ts';
 import { changing, type ScrubParts } from './groups.ts';
 import { replaceCondemned } from './history-repair.ts';
 import type { RemainingDamage, RepairOutcome } from './kind.ts';
@@ -150,7 +151,8 @@ export class PageRepair {
   async #rewrite(name: DatabaseFile): Promise<void> {
     const { custody } = this.#files;
     if (custody.kind !== 'open') throw changing();
-    if (name === 'main.db') this.#parts.node.checkFreeSpace(custody.machine.bytes);
+    const { opened } = this.#parts.node;
+    using _room = name === 'main.db' ? reserveRoom(opened, custody.machine.bytes, 'new') : null;
     const error = await new Promise<Error | null>((done) => custody.machine.rewrite(name, done));
     if (error !== null) throw failureOf(error);
     this.#repaired.add(name);

@@ -8,9 +8,9 @@
 
 import { hash } from 'node:crypto';
 
+import { accountOf } from '../../base/disk/account.ts';
 import { DirtyDirectories } from '../../base/disk/dirty-directories.ts';
 import type { Disk, DiskFile } from '../../base/disk/disk.ts';
-import { checkFreeSpace } from '../../base/disk/free-space.ts';
 import { finished } from '../../base/disk/task.ts';
 import { NO_BYTES } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
@@ -85,7 +85,7 @@ export class BlobFiles {
 
   /** Writes the stored form of the content from `from` on, without a sync. */
   write(id: BlobId, from: number, stored: Uint8Array): void {
-    checkFreeSpace(this.#disk, this.#place.dataPath, stored.length);
+    accountOf(this.#disk).requireRoom(this.#place.dataPath, stored.length, 'copy');
     const file = this.#openOrCreate(id);
     try {
       file.write(stored, storedAt(from));

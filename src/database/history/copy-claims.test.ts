@@ -10,7 +10,7 @@ const NEED: CopySize = { bytes: 100 * MIB, extraBytes: 0 };
 
 function spaceOf(freeMebibytes: number, pastMebibytes = 256): CopySpace {
   const pastFloorBytes = (): number => pastMebibytes * MIB;
-  return { freeBytes: freeMebibytes * MIB, floorBytes: 64 * MIB, pastFloorBytes };
+  return { freeBytes: freeMebibytes * MIB, reservedBytes: 0, floorBytes: 64 * MIB, pastFloorBytes };
 }
 
 test('CopyClaims.claim() leaves the free space that writes and a forked past need', () => {
@@ -64,4 +64,16 @@ test('CopyClaims.claim() ends a fork whose moment has become the next to go', ()
   const claims = new CopyClaims(new ManualClock());
   assert.equal(claims.claim('a', NEED, spaceOf(300, 0)), null);
   assert.equal(claims.claim('a', NEED, spaceOf(200))?.floorBytes, 256 * MIB);
+});
+
+test('CopyClaims.claim() leaves reserved room, but a renewal does not mind its own steps', () => {
+  const claims = new CopyClaims(new ManualClock());
+  const busy = { ...spaceOf(200, 0), reservedBytes: NEED.bytes };
+  assert.equal(claims.claim('a', NEED, busy)?.roomBytes, 36 * MIB);
+  assert.deepEqual(claims.granted, []);
+  assert.equal(claims.claim('a', NEED, spaceOf(200, 0)), null);
+  assert.equal(claims.claim('a', NEED, busy), null);
+  assert.equal(claims.granted.length, 1);
+  claims.abandon('a');
+  assert.deepEqual(claims.granted, []);
 });

@@ -4,10 +4,14 @@
  * Such a copy can be made again, and history cannot. So a copy *claims* free space first. Claimed
  * space counts as free for the history, which therefore gives way only to a complete copy. If the
  * disk fills all the same, the claim is not renewed, and the copy's maker deletes the copy.
+ *
+ * A claim leaves the reservations of the node's account, and the account keeps new work out of a
+ * claim. The steps that write a copy reserve their own room, within the claim.
  */
 
 import { FREE_BYTES } from '../../base/disk/free-space.ts';
 import type { Clock } from '../../base/pure/clock.ts';
+import type { ClaimedRoom } from '../../base/pure/disk-balance.ts';
 import type { ForkedPast } from './past-floor.ts';
 
 /** A claim outlasts its last renewal by this long, in which a failed copy leaves the disk. */
@@ -33,6 +37,8 @@ export interface CopyLimits {
 export interface CopySpace {
   /** Includes temporary files, which are deleted or become the copy. */
   readonly freeBytes: number;
+  /** What the account has promised to running work, which may be a step of a claimed copy. */
+  readonly reservedBytes: number;
   /** The free space that the copy must leave for writes. */
   readonly floorBytes: number;
   /** Returns the free space that it must leave for the past, or 0. That is costly. */
@@ -76,9 +82,15 @@ export class CopyClaims {
     return this.#current().reduce((sum, one) => sum + (one.isOfPast ? one.askedBytes : 0), 0);
   }
 
+  /** The claims of the copies that have room. */
+  get granted(): ClaimedRoom[] {
+    return this.#current().filter(({ leftBytes }) => leftBytes < Infinity);
+  }
+
   /** Makes, enlarges or renews a claim. Returns null if the copy has room. */
   claim(token: string, size: CopySize & CopyLimits, space: CopySpace): CopyLack | null {
-    const unclaimed = Math.min(space.freeBytes, ...this.#current().map((one) => one.leftBytes));
+    const unreserved = space.freeBytes - space.reservedBytes;
+    const unclaimed = Math.min(unreserved, ...this.#current().map((one) => one.leftBytes));
     const claim = this.#claims.get(token) ?? claimIn(space);
     claim.askedBytes = size.bytes + size.extraBytes;
     claim.isOfPast = size.isRestore === true || size.past !== undefined;

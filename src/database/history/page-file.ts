@@ -1,9 +1,10 @@
+import { accountOf, type Reservation } from '../../base/disk/account.ts';
 import { checksum } from '../../base/disk/crc.ts';
 import type { Disk, DiskFile } from '../../base/disk/disk.ts';
-import { checkFreeSpace } from '../../base/disk/free-space.ts';
 import { Spool } from '../../base/disk/spool.ts';
 import { finished } from '../../base/disk/task.ts';
 import { assert } from '../../base/pure/assert.ts';
+import { CleanupStack } from '../../base/pure/cleanup-stack.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { SpooledBytes } from '../../base/pure/spooled.ts';
 import { type BaseFile, PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
@@ -33,6 +34,8 @@ export class PageFile implements BaseFile, Disposable {
   readonly #file: DiskFile;
   readonly #ahead: ReadAhead;
   readonly #spool: Spool;
+  readonly #room: Reservation;
+  #fileBytes = 0;
   /** Grows by two with each write; see `PageSums`. */
   readonly #writes = { writeSequence: 0 };
   #unsyncedBytes = 0;
@@ -50,9 +53,14 @@ export class PageFile implements BaseFile, Disposable {
   #expendable: { readonly all: Set<PageFile>; checkedBytes: number } | null = null;
   #hasGivenWay = false;
 
-  constructor(disk: Disk, path: string) {
-    [this.#disk, this.path] = [disk, path];
+  /** Takes over `room`, which shrinks as the file grows. */
+  constructor(disk: Disk, path: string, room: Reservation = accountOf(disk).begin(path, 'copy')) {
+    using unused = new CleanupStack();
+    this.#room = unused.use(room);
+    this.#disk = disk;
+    this.path = path;
     this.#file = disk.open(path, 'create');
+    unused.move();
     this.#ahead = new ReadAhead(this.#file, this.#writes);
     this.#spool = new Spool(disk, path);
   }
@@ -77,17 +85,26 @@ export class PageFile implements BaseFile, Disposable {
   fill(first: number, bytes: Uint8Array): void {
     assert(!this.#isPublished, () => `${this.path} is changed after it has become a database`);
     this.#checkKept();
-    this.#checkGrowth((first - 1) * PAGE_BYTES + bytes.length);
+    const end = (first - 1) * PAGE_BYTES + bytes.length;
+    this.#checkGrowth(end);
     this.#file.write(bytes, (first - 1) * PAGE_BYTES);
+    this.#room.onWritten(Math.max(0, end - this.#fileBytes));
+    this.#fileBytes = Math.max(this.#fileBytes, end);
     this.#writes.writeSequence += 2;
     this.#unsyncedBytes += bytes.length;
     if (this.#unsyncedBytes >= SYNC_EVERY_BYTES && !this.#isSyncing) this.#sync();
+  }
+
+  /** Gives back the room that the file has not taken, since its size was a guess. */
+  releaseRoom(): void {
+    this.#room[Symbol.dispose]();
   }
 
   /** Makes these pages the snapshot file `to`. They must not be used afterwards. */
   async publish(to: StatePlace, mark: StateMark): Promise<void> {
     assert(this.#lazy === null, () => `${this.path} has only the pages that changed`);
     this.flush();
+    this.releaseRoom();
     this.#expendable?.all.delete(this);
     this.#isPublished = true;
     const failure = await this.#synced;
@@ -136,7 +153,7 @@ export class PageFile implements BaseFile, Disposable {
   /** Keeps a body for a later `change`, beside this file. @throws {QuorliteError} `disk-full` */
   setAside(body: Uint8Array): SpooledBytes {
     this.#checkKept();
-    checkFreeSpace(this.#disk, this.path, body.length);
+    accountOf(this.#disk).requireRoom(this.path, body.length, 'copy');
     return this.#spool.add(body);
   }
 
@@ -178,7 +195,10 @@ export class PageFile implements BaseFile, Disposable {
 
   [Symbol.dispose](): void {
     if (this.#hasGivenWay) return;
+    this.releaseRoom();
     this.#expendable?.all.delete(this);
+    // A late write must not reserve room again.
+    this.#expendable = null;
     this.#file.close();
     this.#spool[Symbol.dispose]();
     if (this.#disk.exists(this.path)) this.#disk.remove(this.path);
@@ -194,7 +214,7 @@ export class PageFile implements BaseFile, Disposable {
   #checkGrowth(bytes: number): void {
     const expendable = this.#expendable;
     if (expendable === null || bytes < expendable.checkedBytes + CHECK_EVERY_BYTES) return;
-    checkFreeSpace(this.#disk, this.path, bytes - this.#file.size());
+    this.#room.renew(bytes - this.#fileBytes);
     expendable.checkedBytes = bytes;
   }
 

@@ -157,6 +157,7 @@ export async function rewind(
     await pace.pause();
   }
   await follow(source, { ...route, start }, pages);
+  pages.releaseRoom();
   let sum = 0;
   for (let first = 1; first <= start.pageCount; first += PAGES_PER_TURN) {
     sum = pages.sum(first, Math.min(PAGES_PER_TURN, start.pageCount - first + 1), sum);

@@ -1,5 +1,5 @@
+import { accountOf } from '../../base/disk/account.ts';
 import type { Disk, DiskFile } from '../../base/disk/disk.ts';
-import { checkFreeSpace } from '../../base/disk/free-space.ts';
 import type { Heap, VirtualFile } from '../../sqlite/wasm/files.ts';
 import { BlockReader } from './block-reader.ts';
 
@@ -53,7 +53,7 @@ export class StagedFile implements VirtualFile {
     if (this.#unsynced < SYNC_BYTES) return;
     this.#unsynced = 0;
     this.#file.sync();
-    checkFreeSpace(this.#disk, this.#path, SYNC_BYTES);
+    accountOf(this.#disk).requireRoom(this.#path, SYNC_BYTES, 'copy');
   }
 
   truncate(size: number): void {

@@ -4,8 +4,8 @@
  * staged database, which becomes the first snapshot of a new group.
  */
 
+import { accountOf } from '../../base/disk/account.ts';
 import type { Disk } from '../../base/disk/disk.ts';
-import { checkFreeSpace } from '../../base/disk/free-space.ts';
 import { runTask } from '../../base/disk/task.ts';
 import { writePieces } from '../../base/disk/write-pieces.ts';
 import type { Caller } from '../../base/pure/caller.ts';
@@ -153,6 +153,7 @@ export class Upload implements Disposable {
   async *#within(pieces: Pieces): AsyncGenerator<Uint8Array> {
     const { disk, directory } = this.#parts;
     const bytesMax = this.isScript ? SCRIPT_BYTES_MAX : bytesAllowed(this.#options.maxBytes);
+    using room = accountOf(disk).begin(directory, 'new');
     let checkedBytes = 0;
     for await (const piece of pieces) {
       this.bytes += piece.length;
@@ -162,10 +163,11 @@ export class Upload implements Disposable {
         throw new QuorliteError('too-large', `the ${what} exceeds the limit of ${bytesMax} bytes`);
       }
       if (this.bytes > checkedBytes) {
-        checkFreeSpace(disk, directory, expected - this.bytes + piece.length);
+        room.renew(expected - this.bytes + piece.length);
         checkedBytes = this.bytes + UNCHECKED_BYTES;
       }
       yield piece;
+      room.onWritten(piece.length);
     }
   }
 

@@ -4,8 +4,9 @@
  * by itself. docs/internals/formats.md describes the files.
  */
 
+import { accountOf } from '../../base/disk/account.ts';
 import type { Disk } from '../../base/disk/disk.ts';
-import { checkFreeSpace, fileBytes, FREE_BYTES } from '../../base/disk/free-space.ts';
+import { fileBytes, FREE_BYTES } from '../../base/disk/free-space.ts';
 import { parentOf, replaceFileSoon } from '../../base/disk/replace-file.ts';
 import { decodeStateFile, encodeStateFile } from '../../base/disk/state-file.ts';
 import { directorySynced, pause, synced, type Task } from '../../base/disk/task.ts';
@@ -209,14 +210,16 @@ export class PinnedFiles {
   }
 
   *#copy(source: string, target: string, signal?: AbortSignal): Task<void> {
-    checkFreeSpace(this.#disk, this.path, fileBytes(this.#disk, source));
+    using room = accountOf(this.#disk).reserve(this.path, fileBytes(this.#disk, source), 'copy');
     const file = this.#disk.open(source, 'existing');
     try {
       yield* this.#write(target, function* () {
         const piece = new Uint8Array(Math.min(COPIED_BYTES, file.size()));
         for (let at = 0; at < file.size(); at += COPIED_BYTES) {
           signal?.throwIfAborted();
-          yield piece.subarray(0, file.read(piece, at));
+          const length = file.read(piece, at);
+          yield piece.subarray(0, length);
+          room.onWritten(length);
         }
       });
     } finally {
@@ -233,7 +236,7 @@ export class PinnedFiles {
     try {
       let size = 0;
       for (const piece of pieces()) {
-        if (disk.freeBytes(this.path) - piece.length < FREE_BYTES.writes)
+        if (accountOf(disk).freeBytes(this.path) - piece.length < FREE_BYTES.writes)
           throw new QuorliteError('disk-full', 'the disk has no room to keep the earlier state');
         file.write(piece, size);
         size += piece.length;

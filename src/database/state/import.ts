@@ -1,5 +1,4 @@
 import type { Disk } from '../../base/disk/disk.ts';
-import { checkFreeSpace } from '../../base/disk/free-space.ts';
 import { finished } from '../../base/disk/task.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import type { Index } from '../../replication/raft/entry.ts';
@@ -65,10 +64,7 @@ export async function importFile(options: Import): Promise<void> {
     };
     const to = { disk, clock, path };
     if (isTemporary) await finished(turnIntoCopy(to, { path: from, file, pages }, mark));
-    else {
-      checkFreeSpace(disk, from, bytes);
-      await finished(writeCopy(to, pages, mark));
-    }
+    else await finished(writeCopy(to, pages, mark));
   } finally {
     file.close();
   }

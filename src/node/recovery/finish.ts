@@ -4,7 +4,7 @@
  * work of an earlier attempt.
  */
 
-import { useRoomOfRecovery } from '../../base/disk/free-space.ts';
+import { accountOf } from '../../base/disk/account.ts';
 import { must } from '../../base/pure/assert.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { Access } from '../../cluster/archive/encrypted-store.ts';
@@ -49,7 +49,7 @@ export async function finishRecovery(
   access: Access | null,
 ): Promise<void> {
   const { scope, logger, node } = given;
-  using _room = useRoomOfRecovery(node.opened.disk);
+  using _room = accountOf(node.opened.disk).useRoomOfRecovery();
   const plan = must(recovery.plan, () => 'The recovery has no plan');
   const parts = {
     ...given,

@@ -1,6 +1,6 @@
 /** Opens all that a stopped node has of its groups: their own files, pinned ones, and history. */
 
-import { checkFreeSpace } from '../../base/disk/free-space.ts';
+import { accountOf } from '../../base/disk/account.ts';
 import { finished } from '../../base/disk/task.ts';
 import { CleanupStack } from '../../base/pure/cleanup-stack.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
@@ -153,8 +153,9 @@ export class KeptGroups {
   readonly makePages = (bytes: number): PageFile => {
     const { disk } = this.survivor.ports;
     const scratch = scratchPathIn(this.dataPath);
-    if (bytes > 0) checkFreeSpace(disk, scratch, bytes);
-    return new PageFile(disk, `${scratch}/pages-${++this.#temporaries}.tmp`);
+    const room = accountOf(disk).begin(scratch, 'copy');
+    if (bytes > 0) room.renew(bytes);
+    return new PageFile(disk, `${scratch}/pages-${++this.#temporaries}.tmp`, room);
   };
 
   /** Returns the snapshot that a crash has kept from replacing the checkpoint `own`. */

@@ -3,7 +3,7 @@
  * its database no longer has is rebuilt at once, so the result is known before anything changes.
  */
 
-import { checkFreeSpace } from '../../base/disk/free-space.ts';
+import { accountOf } from '../../base/disk/account.ts';
 import { must } from '../../base/pure/assert.ts';
 import { CleanupStack } from '../../base/pure/cleanup-stack.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
@@ -49,11 +49,12 @@ export async function findOwnSubjects(kept: KeptGroups): Promise<OwnSubject[]> {
   }
   if (finder.copiedBytes > 0) {
     const { disk, journal } = survivor.ports;
+    const account = accountOf(disk);
     const segmentBytes = journal?.segmentBytes ?? JOURNAL_DEFAULTS.segmentBytes;
     // The command opens the journal, and the node opens it again.
-    const journalBytes = bytesOfTwoStarts(disk.freeBytes(kept.dataPath), segmentBytes);
+    const journalBytes = bytesOfTwoStarts(account.freeBytes(kept.dataPath), segmentBytes);
     // The first start loads each copy, and makes a database of it.
-    checkFreeSpace(disk, kept.dataPath, journalBytes + 2 * finder.copiedBytes);
+    account.requireRoom(kept.dataPath, journalBytes + 2 * finder.copiedBytes, 'copy');
   }
   return subjects;
 }

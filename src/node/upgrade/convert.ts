@@ -7,7 +7,7 @@
  * - 2: the node can start. The cluster still has to agree on its database (upgrade.ts).
  */
 
-import { checkFreeSpace } from '../../base/disk/free-space.ts';
+import { accountOf } from '../../base/disk/account.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { ClusterId } from '../../base/pure/ids.ts';
 import { endOf } from '../../replication/host/groups/sleep.ts';
@@ -159,7 +159,7 @@ function replayCopy({ disk, path, replay }: ConvertOptions, from: string, tail: 
   const endings = ['', '-wal'].filter((ending) => disk.exists(from + ending));
   const sizes = endings.map((ending) => withFile(disk, from + ending, (file) => file.size()));
   // Later, the node needs space for a snapshot and a new `main.db` at the same time.
-  checkFreeSpace(disk, path, 2 * sizes.reduce((sum, size) => sum + size, 0));
+  accountOf(disk).requireRoom(path, 2 * sizes.reduce((sum, size) => sum + size, 0), 'copy');
   for (const ending of endings) copyFile(disk, from + ending, copy + ending);
   const replayed = replay(copy, tail);
   if (replayed.kind === 'done') withFile(disk, copy, (file) => file.sync());

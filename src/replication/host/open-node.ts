@@ -1,5 +1,5 @@
+import { accountOf } from '../../base/disk/account.ts';
 import type { Disk } from '../../base/disk/disk.ts';
-import { checkFreeSpace, FREE_BYTES } from '../../base/disk/free-space.ts';
 import { DirectoryLock } from '../../base/disk/lock.ts';
 import { NodeDisk } from '../../base/disk/node-disk.ts';
 import { finished } from '../../base/disk/task.ts';
@@ -152,8 +152,6 @@ export interface OpenedNode {
   readonly starvation: StarvationWatch;
   /** Returns the replication groups that have files on this node, including unused groups. */
   groupsStored(): readonly GroupId[];
-  /** @throws {QuorliteError} `disk-full` if writing `bytes` would leave too little free space */
-  checkFreeSpace(bytes: number): void;
   /**
    * Starts the node. Returns false if the node must wait for other nodes before it can become a
    * cluster member. The `events.onEntered` callback runs when the node has become a member.
@@ -271,11 +269,6 @@ export function assembleHost(options: HostOptions, parts: HostParts): OpenedNode
     ...kept,
     groupsStored: () =>
       [storage, directory, snapshots, handoff, missed.files].flatMap((at) => at?.groups ?? []),
-    checkFreeSpace: (bytes) => {
-      const usableBytes = disk.freeBytes(directory.snapshotsPath) + missed.reclaimableBytes;
-      if (usableBytes - bytes >= FREE_BYTES.temporary) missed.makeRoomFor(bytes);
-      checkFreeSpace(disk, directory.snapshotsPath, bytes);
-    },
     start: () => host.start(options.peerAdvertise ?? transport.address ?? ownAddress(options)),
     leaveCluster: () => leave(host, { directory, clock }),
     stop: async (onClosing) => {
@@ -340,6 +333,8 @@ function missedFor(
     isDiskHanging: () => late.disks?.hangs === true,
   });
   undo.defer(() => missed.close());
+  const offer = accountOf(ports.disk).offer(missed);
+  undo.defer(() => offer[Symbol.dispose]());
   return missed;
 }
 

@@ -1,3 +1,4 @@
+import { accountOf } from '../../base/disk/account.ts';
 import type { Disk } from '../../base/disk/disk.ts';
 import { bytesOfAmount, FREE_BYTES } from '../../base/disk/free-space.ts';
 import type { Clock } from '../../base/pure/clock.ts';
@@ -112,7 +113,7 @@ export class SpaceWatch {
   #measure(): void {
     const { disk, path, keepFree } = this.#options;
     const before = this.low;
-    this.#freeBytes = disk.freeBytes(path);
+    this.#freeBytes = accountOf(disk).freeBytes(path);
     this.#keepFreeBytes = bytesOfAmount(disk, path, keepFree);
     const leftBytes = this.#freeBytes - this.promisedBytes();
     this.#diskLow = leftBytes < FREE_BYTES.writes + (this.#diskLow ? MARGIN_BYTES : 0);

@@ -63,6 +63,11 @@ export class PartialSnapshot {
     return this.#failure;
   }
 
+  /** How much the file has yet to grow. That is 0 once it is closed. */
+  get missingBytes(): number {
+    return this.#file === null ? 0 : this.offer.size - this.#offset;
+  }
+
   /** Whether all bytes have been received. */
   get isFull(): boolean {
     return this.#offset === this.offer.size;

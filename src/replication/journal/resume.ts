@@ -5,6 +5,7 @@
  * That segment must be intact and end with a complete flush group. A torn write is not erased,
  * because an interrupted erasure could look like corruption.
  */
+import { accountOf } from '../../base/disk/account.ts';
 import type { JournalOptions } from './journal-options.ts';
 import { firstGroupIsWhole, isWhole, scanSegment } from './scan.ts';
 import type { SegmentFile, SegmentFiles } from './segment-files.ts';
@@ -39,7 +40,7 @@ export function resume(
   // A quota does not show in the free space, but it keeps the spares from being replaced. A single
   // one is also missing while it is being made.
   const isFull =
-    disk.freeBytes(directory) < FREE_SEGMENTS_MIN * segmentBytes ||
+    accountOf(disk).freeBytes(directory) < FREE_SEGMENTS_MIN * segmentBytes ||
     options.spares - spares.length > 1;
   if (segment === undefined || !isFull) return null;
   const path = `${directory}/${segment.name}`;

@@ -2,11 +2,14 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 
+import { accountOf } from '../../base/disk/account.ts';
+import { FREE_BYTES } from '../../base/disk/free-space.ts';
 import { MemoryDisk } from '../../base/disk/memory-disk.ts';
 import { CONFIG, TestClock } from './harness.suite.ts';
 import type { PartialSnapshot } from './partial-snapshot.ts';
 import type { Snapshot, SnapshotOffer } from './snapshot-file.ts';
 import { SnapshotStore } from './snapshots.ts';
+import { SILENCE_MS } from './transfer-room.ts';
 
 const DIRECTORY = '/data/snapshots';
 const STATE = Uint8Array.from({ length: 3_000_000 }, (_unused, at) => (at * 31) % 251);
@@ -407,4 +410,40 @@ test('forget() leaves no file of a snapshot that is being finished, at any step'
     if (seen <= calls) store.forget(1);
     assert.deepEqual([disk.paths(), store.groups, answers], [[], [], 1], `after ${calls} calls`);
   }
+});
+
+/** Returns a store that has room for one and a half snapshots. */
+function tightStore(fixture: Fixture): SnapshotStore {
+  fixture.disk.capacityBytes = FREE_BYTES.temporary + 1.5 * STATE.length;
+  return fixture.open();
+}
+
+test('receive() refuses the second of two snapshots that each fit alone', () => {
+  const fixture = new Fixture();
+  const store = tightStore(fixture);
+  const first = receive(store, offerFor(STATE, 1));
+  assert.throws(() => store.receive(offerFor(STATE, 2)), { code: 'disk-full' });
+  first.append(chunkAt(STATE, 0, 1_000_000));
+  assert.equal(accountOf(fixture.disk).reservedBytes, STATE.length - 1_000_000);
+  assert.equal(receive(store, offerFor(STATE, 1)), first);
+  store.forget(1);
+  fill(receive(store, offerFor(STATE, 2)));
+  assert.equal(accountOf(fixture.disk).reservedBytes, 0);
+});
+
+test('receive() gives the room of a transfer to the next snapshot of its group', () => {
+  const store = tightStore(new Fixture());
+  receive(store, offerFor(STATE));
+  const newer = { ...offerFor(STATE.toReversed()), position: { index: 8, term: 2 } };
+  assert.equal(receive(store, newer).missingBytes, STATE.length);
+});
+
+test('receive() keeps no room for a sender that has fallen silent', () => {
+  const fixture = new Fixture();
+  const store = tightStore(fixture);
+  receive(store, offerFor(STATE, 1));
+  const later = fixture.clock.now() + SILENCE_MS;
+  fixture.clock.now = () => later;
+  receive(store, offerFor(STATE, 2));
+  assert.throws(() => store.receive(offerFor(STATE, 1)), { code: 'disk-full' });
 });

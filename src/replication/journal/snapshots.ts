@@ -1,5 +1,4 @@
 import type { Disk, DiskFile } from '../../base/disk/disk.ts';
-import { checkFreeSpace } from '../../base/disk/free-space.ts';
 import { type Cancellation, type FileHash, hashFile } from '../../base/disk/hash-file.ts';
 import { replaceFileSoon } from '../../base/disk/replace-file.ts';
 import { directorySynced, runTask, type Task, TaskMutex } from '../../base/disk/task.ts';
@@ -25,6 +24,7 @@ import {
   snapshotName,
   type SnapshotOffer,
 } from './snapshot-file.ts';
+import { TransferRoom } from './transfer-room.ts';
 
 /** Called with the complete, durable snapshot, or with an error. */
 export type SnapshotDone = (error: QuorliteError | null, snapshot: Snapshot | null) => void;
@@ -67,6 +67,7 @@ export class SnapshotStore {
   readonly #justHashed = new WeakSet<Snapshot>();
   /** Held while a file gets its final name, which an identical snapshot would get too. */
   readonly #completing: TaskMutex;
+  readonly #room: TransferRoom;
   #temporaries = 0;
 
   /** Internal. Call `SnapshotStore.open` instead. */
@@ -76,6 +77,7 @@ export class SnapshotStore {
     this.#clock = clock;
     this.#directory = directory;
     this.#completing = new TaskMutex(clock);
+    this.#room = new TransferRoom({ disk, clock, directory });
   }
 
   /** Opens the store and deletes any unfinished snapshot files left by a crash. */
@@ -171,7 +173,7 @@ export class SnapshotStore {
     const known = this.#partials.get(partNameOf(offer));
     if (known !== undefined) {
       known.offer = offer;
-      if (known.failure === null) return { have: null, partial: known };
+      if (known.failure === null) return { have: null, partial: this.#room.keep(known) };
       // An earlier sync of the partly received file failed. Delete the file and throw that error.
       // The sender's next attempt then starts from the beginning.
       known.discard();
@@ -179,13 +181,13 @@ export class SnapshotStore {
       throw known.failure;
     }
     const path = `${this.#directory}/${partNameOf(offer)}.part`;
-    if (!this.#disk.exists(path)) checkFreeSpace(this.#disk, this.#directory, offer.size);
+    if (!this.#disk.exists(path)) this.#room.require(offer);
     const partial = new PartialSnapshot({ disk: this.#disk, path, offer });
     this.#partials.set(partNameOf(offer), partial);
     // Delete obsolete partial files now, because each may be as large as the database.
     this.discardPartials(offer.group, offer.position.index);
     this.discardForeignPartials();
-    return { have: null, partial };
+    return { have: null, partial: this.#room.keep(partial) };
   }
 
   /** Reads a part of a group's basis, or else its predecessor's. Returns null if it cannot. */
@@ -345,6 +347,7 @@ export class SnapshotStore {
     this.#cancellation.cancelled = true;
     for (const partial of this.#partials.values()) partial.close();
     this.#partials.clear();
+    this.#room[Symbol.dispose]();
   }
 
   /**

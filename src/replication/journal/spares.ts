@@ -1,3 +1,4 @@
+import { accountOf } from '../../base/disk/account.ts';
 import type { Disk, DiskFile } from '../../base/disk/disk.ts';
 import { isOutOfFiles } from '../../base/disk/out-of-files.ts';
 import { must } from '../../base/pure/assert.ts';
@@ -298,7 +299,9 @@ export class Spares {
     const { disk, directory, segmentBytes, startingBytes } = this.#options;
     const grownBytes = roundUp(GROWTH_SHARE * this.#filledBytes, STARTING_SEGMENT_BYTES);
     const bytes = Math.max(startingBytes, grownBytes);
-    return bytes >= segmentBytes || disk.freeBytes(directory) < AMPLE_BYTES ? segmentBytes : bytes;
+    return bytes >= segmentBytes || accountOf(disk).freeBytes(directory) < AMPLE_BYTES
+      ? segmentBytes
+      : bytes;
   }
 
   #plan(seq: number, bytes: number, createdAt: number): SegmentPlan {

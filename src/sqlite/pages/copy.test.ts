@@ -63,6 +63,8 @@ test('MainFile.writeCopy() removes its partial file when the disk is full', () =
   const main = openState(disk);
   const versions = new RecordedVersions(IMAGES);
   disk.capacityBytes = disk.readAll(COPY).length * 2.5;
+  // Another program fills the disk after the copy has got its room.
+  disk.freeBytes = () => Infinity;
   const write = (): unknown =>
     settle((done) => main.writeCopy('/data/other', { versions, facts: factsOf(5) }, done));
   versions.committed = 5;

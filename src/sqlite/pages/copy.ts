@@ -3,8 +3,8 @@
  * database pages, followed by their checksums and metadata. Nodes with the same data produce
  * identical bytes. Standard SQLite can open the file.
  */
+import { accountOf } from '../../base/disk/account.ts';
 import type { DiskFile } from '../../base/disk/disk.ts';
-import { checkFreeSpace } from '../../base/disk/free-space.ts';
 import { parentOf } from '../../base/disk/replace-file.ts';
 import { directorySynced, pause, type Task } from '../../base/disk/task.ts';
 import type { Clock } from '../../base/pure/clock.ts';
@@ -29,13 +29,20 @@ export interface WrittenSnapshotFile {
   readonly bytes: number;
 }
 
-/** Durably writes a snapshot to a new file at `place.path`. Removes the file on failure. */
+/**
+ * Durably writes a snapshot to a new file at `place.path`. Removes the file on failure.
+ *
+ * @throws {QuorliteError} `disk-full` if the account has no room for it
+ */
 export function* writeCopy(
   place: StatePlace,
   pages: BaseFile,
   mark: StateMark,
 ): Task<WrittenSnapshotFile> {
+  const bytes = pages.pageCount * PAGE_BYTES;
+  using room = accountOf(place.disk).reserve(parentOf(place.path), bytes, 'copy');
   return yield* writeNew(place, mark.index, function* (writer) {
+    writer.onWritten = (writtenBytes) => room.onWritten(writtenBytes);
     const sums = new PageSums();
     yield* writePages(writer, sums, { pages, stamp: stampOf(mark) });
     yield* writeState(writer, { mark, sums });
@@ -63,7 +70,6 @@ export function* turnIntoCopy(
   const pagesBytes = pages.pageCount * PAGE_BYTES;
   // The trailer must follow the last page, and end the file.
   if (file.size() !== pagesBytes) {
-    checkFreeSpace(disk, source.path, pagesBytes);
     yield* writeCopy(place, pages, mark);
     return;
   }

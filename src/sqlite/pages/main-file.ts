@@ -1,4 +1,4 @@
-import { checkFreeSpace } from '../../base/disk/free-space.ts';
+import { accountOf } from '../../base/disk/account.ts';
 import type { Cancellation } from '../../base/disk/hash-file.ts';
 import { type Done, pause, runTask, type Task, TaskMutex } from '../../base/disk/task.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
@@ -271,8 +271,8 @@ export class MainFile implements BaseFile {
     pages.check();
     // An earlier version gets a copy of all pages that are cut off, which must not fill the disk.
     const cutBytes = (this.pageCount - pages.pageCount) * PAGE_BYTES;
-    if (cutBytes > 0 && versions.isPinnedBefore(pages.version))
-      checkFreeSpace(this.#directory.disk, this.#directory.path, cutBytes);
+    using room = accountOf(this.#directory.disk).begin(this.#directory.path, 'accepted');
+    if (cutBytes > 0 && versions.isPinnedBefore(pages.version)) room.renew(cutBytes);
     const changed = versions.changedSince(this.mark?.index ?? 0, pages.version);
     yield* this.admitChange({ mark, pages, changed });
     yield* this.beforeChange({ mark, pages, changed });
@@ -282,6 +282,7 @@ export class MainFile implements BaseFile {
       return mark;
     }
     yield* this.#preserve(versions, changed, pages.pageCount);
+    room.onWritten(Math.max(0, cutBytes));
     const change = { mark, pages, changed };
     yield* this.#state.commit(change, this.#vacateFor(versions, change));
     yield* this.#finish(versions);

@@ -21,6 +21,8 @@ const SPARES_MAX = 4;
 
 /** Writes a large amount of data to a file, one piece per turn of the event loop. */
 export class PieceWriter {
+  /** A replaceable callback after each write. */
+  onWritten: (bytes: number) => void = () => {};
   readonly clock: Clock;
   readonly #file: DiskFile;
   /** The write buffer, or null while no bytes are buffered. */
@@ -52,6 +54,7 @@ export class PieceWriter {
     const piece = this.#piece;
     if (piece !== null) {
       this.#file.write(piece.subarray(0, this.#length), this.#position);
+      this.onWritten(this.#length);
       if (spares.length < SPARES_MAX) spares.push(piece);
     }
     this.#piece = null;

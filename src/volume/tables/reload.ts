@@ -4,7 +4,7 @@
  * keeps its name and its history, and no reader sees a part of the pages.
  */
 
-import { checkFreeSpace } from '../../base/disk/free-space.ts';
+import { accountOf } from '../../base/disk/account.ts';
 import { finished } from '../../base/disk/task.ts';
 import { must } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
@@ -67,7 +67,7 @@ export class Reload implements Disposable {
   async attempt(metadata: VolumeGroup, to: Omit<Publication, 'pages' | 'point'>): Promise<void> {
     const { disk, directory } = this.#parts.node.uploads;
     const original = this.#original;
-    checkFreeSpace(disk, directory, this.#pageCount * PAGE_BYTES);
+    accountOf(disk).requireRoom(directory, this.#pageCount * PAGE_BYTES, 'copy');
     const decideWithOthers = (staged: StagedOperation): Promise<void> =>
       this.#decide(metadata, staged);
     await publish(this.#parts, {
@@ -95,7 +95,7 @@ export class Reload implements Disposable {
   #write(file: PageFile, data: Uint8Array): void {
     const { disk, directory } = this.#parts.node.uploads;
     this.#parts.signal.throwIfAborted();
-    checkFreeSpace(disk, directory, data.length);
+    accountOf(disk).requireRoom(directory, data.length, 'copy');
     if (file.pageCount === 0) toPlain(data, false);
     file.fill(file.pageCount + 1, data);
     file.pageCount += data.length / PAGE_BYTES;

@@ -7,6 +7,7 @@
  * - For lack of room, the witness drops only what a node with data has just said that it has.
  */
 
+import { accountOf } from '../../../base/disk/account.ts';
 import type { Disk } from '../../../base/disk/disk.ts';
 import { FREE_BYTES } from '../../../base/disk/free-space.ts';
 import { isOutOfFiles } from '../../../base/disk/out-of-files.ts';
@@ -356,7 +357,7 @@ export class Handoff {
   #space(): HandoffSpace {
     const { disk, path, trailingBytes } = this.#parts;
     return {
-      freeBytes: disk.freeBytes(path),
+      freeBytes: accountOf(disk).freeBytes(path),
       keptBytes: this.#keptBytes,
       files: this.#store.total.files,
       trailingBytes,

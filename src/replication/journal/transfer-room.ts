@@ -1,0 +1,71 @@
+import { accountOf, type DiskAccount } from '../../base/disk/account.ts';
+import type { Disk } from '../../base/disk/disk.ts';
+import type { Clock } from '../../base/pure/clock.ts';
+import type { GroupId } from '../../base/pure/ids.ts';
+import type { PartialSnapshot } from './partial-snapshot.ts';
+import type { SnapshotOffer } from './snapshot-file.ts';
+
+/** A sender may never come back, so its transfer keeps its room only for so long. */
+export const SILENCE_MS = 30_000;
+
+/** A transfer looks at the disk again after this many bytes. */
+const CHECK_EVERY_BYTES = 8 * 1024 * 1024;
+
+interface Transfer {
+  readonly partial: PartialSnapshot;
+  readonly checkedOffset: number;
+  heardAt: number;
+}
+
+/** Keeps room for the rest of each snapshot that is arriving. A group receives one at a time. */
+export class TransferRoom implements Disposable {
+  readonly #account: DiskAccount;
+  readonly #clock: Clock;
+  readonly #directory: string;
+  readonly #transfers = new Map<GroupId, Transfer>();
+  readonly #promise: Disposable;
+
+  constructor(place: { readonly disk: Disk; readonly clock: Clock; readonly directory: string }) {
+    this.#account = accountOf(place.disk);
+    this.#clock = place.clock;
+    this.#directory = place.directory;
+    this.#promise = this.#account.promise(() => this.#missingBytes());
+  }
+
+  /** Ends the room of the group's earlier transfer. @throws {QuorliteError} `disk-full` */
+  require({ group, size }: Pick<SnapshotOffer, 'group' | 'size'>): void {
+    this.#transfers.delete(group);
+    this.#account.requireRoom(this.#directory, size, 'copy');
+  }
+
+  /** Call it before each chunk. Returns `partial`. @throws {QuorliteError} `disk-full` */
+  keep(partial: PartialSnapshot): PartialSnapshot {
+    const { group } = partial.offer;
+    const known = this.#transfers.get(group);
+    const heardAt = this.#clock.now();
+    const isKept = known?.partial === partial && this.#isRunning(known);
+    if (isKept && partial.offset < known.checkedOffset + CHECK_EVERY_BYTES) known.heardAt = heardAt;
+    else if (partial.missingBytes > 0) {
+      this.require({ group, size: partial.missingBytes });
+      this.#transfers.set(group, { partial, checkedOffset: partial.offset, heardAt });
+    }
+    return partial;
+  }
+
+  [Symbol.dispose](): void {
+    this.#promise[Symbol.dispose]();
+  }
+
+  #missingBytes(): number {
+    let bytes = 0;
+    for (const [group, transfer] of this.#transfers) {
+      if (this.#isRunning(transfer)) bytes += transfer.partial.missingBytes;
+      else this.#transfers.delete(group);
+    }
+    return bytes;
+  }
+
+  #isRunning({ partial, heardAt }: Transfer): boolean {
+    return partial.missingBytes > 0 && this.#clock.now() < heardAt + SILENCE_MS;
+  }
+}
