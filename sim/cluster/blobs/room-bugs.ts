@@ -93,8 +93,8 @@ export const ROOM_BUGS: Readonly<Record<string, Bug>> = {
     story: 'src/database/history/store.test.ts',
     edits: [
       [
-        'database/history/store.ts',
-        'temporaryBytes: temporaryBytes + this.blobs.releasedBytes',
+        'database/history/history-space.ts',
+        'temporaryBytes: temporaryBytes + blobs.releasedBytes',
         'temporaryBytes',
       ],
     ],

@@ -42,7 +42,11 @@ export const CHECKPOINT_BUGS: Readonly<Record<string, Bug>> = {
   'checkpoints: the name of a new file of history is not synced': {
     story: 'src/database/history/store.test.ts',
     edits: [
-      ['database/history/store.ts', 'if (this.#groups.has(group)) yield* this.syncNames();', ''],
+      [
+        'database/history/store.ts',
+        'if (this.#folder.groups.has(group)) yield* this.syncNames();',
+        '',
+      ],
     ],
   },
 };

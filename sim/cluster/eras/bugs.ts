@@ -41,11 +41,11 @@ export const ERA_BUGS: Readonly<Record<string, Bug>> = {
     story: 'eras/short',
     edits: [
       [
-        'database/history/store.ts',
+        'database/history/expiry.ts',
         'endedMs !== null && isExpired(clock, endedMs, windowMs)',
         'false',
       ],
-      ['database/history/store.ts', 'isExpired(clock, summary.newestMs, ageMs)', 'false'],
+      ['database/history/expiry.ts', 'isExpired(clock, summary.newestMs, ageMs)', 'false'],
     ],
   },
   'eras: force deletes all databases': {
@@ -173,7 +173,7 @@ export const ERA_BUGS: Readonly<Record<string, Bug>> = {
   },
   'eras: a short window needs no earlier checkpoint': {
     story: 'eras/short',
-    edits: [['database/history/store.ts', 'windowMs + CHECKPOINT_MS', '2 * windowMs']],
+    edits: [['database/history/expiry.ts', 'windowMs + CHECKPOINT_MS', '2 * windowMs']],
   },
   'eras: an erased database holds up the cluster': {
     story: 'eras/archive',

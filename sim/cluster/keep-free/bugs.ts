@@ -3,7 +3,7 @@
 import type { Bug, Edit } from '../bug.ts';
 
 const BUDGET = 'database/history/budget.ts';
-const STORE = 'database/history/store.ts';
+const EVICTION = 'database/history/eviction.ts';
 const DROP = 'volume/service/manage/drop.ts';
 const DROPPED = 'cluster/catalog/dropped-volumes.ts';
 const FORK = 'volume/service/manage/unchanged-fork.ts';
@@ -22,19 +22,19 @@ export const KEEP_FREE_BUGS: Readonly<Record<string, Bug>> = {
     'urgentBytes)',
   ]),
   'keep-free: undos ignore the line': bugOf('below', [
-    STORE,
-    'this.line.takesUndo(lackingBytes, { endedAt })',
+    EVICTION,
+    'line.takesUndo(lackingBytes, { endedAt })',
     'false',
   ]),
   'keep-free: a fork outlasts a real undo': bugOf('order', [BUDGET, '[isOfDroppedFork, ', '[']),
   'keep-free: more goes than is needed': bugOf('order', [
-    STORE,
+    EVICTION,
     'freeBytes + releasedBytes + excusedBytes',
     'space.freeBytes',
   ]),
   'keep-free: a drop does not warn': bugOf('below', [
     UNDOS,
-    '!history.fitsAboveLine(copyBytes)',
+    '!history.space.fitsAboveLine(copyBytes)',
     'false',
   ]),
   'keep-free: a restore ignores the size of its copy': bugOf('copy', [

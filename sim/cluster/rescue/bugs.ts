@@ -4,7 +4,8 @@ import type { Bug, Edit } from '../bug.ts';
 
 const CREATION = 'volume/service/manage/creation.ts';
 const ROOM = 'cluster/control/copy-room.ts';
-const STORE = 'database/history/store.ts';
+const EVICTION = 'database/history/eviction.ts';
+const SPACE = 'database/history/history-space.ts';
 
 /** The bugs, by name. */
 export const RESCUE_BUGS: Readonly<Record<string, Bug>> = {
@@ -21,12 +22,12 @@ export const RESCUE_BUGS: Readonly<Record<string, Bug>> = {
     '() => true',
   ]),
   'rescue: no history gives way to a copy': bugOf('marks', [
-    STORE,
+    SPACE,
     '? FREE_BYTES.temporary',
     '? FREE_BYTES.history',
   ]),
   'rescue: an undo is in its own way': bugOf('marks', [
-    STORE,
+    SPACE,
     '? FREE_BYTES.temporary',
     '? FREE_BYTES.volumeUndos',
   ]),
@@ -36,8 +37,8 @@ export const RESCUE_BUGS: Readonly<Record<string, Bug>> = {
     'true',
   ]),
   'rescue: history gives way to an unfinished copy': bugOf('midway', [
-    STORE,
-    '? this.claims.bytes',
+    EVICTION,
+    '? claims.bytes',
     '? 0',
   ]),
   'rescue: a failed copy keeps its space': bugOf('midway', [
@@ -46,7 +47,7 @@ export const RESCUE_BUGS: Readonly<Record<string, Bug>> = {
     'if (false)',
   ]),
   'rescue: history gives way for pinned blobs': bugOf('readers', [
-    STORE,
+    EVICTION,
     'isForDisk ? worthDeleting',
     'false ? worthDeleting',
   ]),

@@ -51,7 +51,7 @@ export const SCRUB_BUGS: Readonly<Record<string, Bug>> = {
     edits: [
       [
         `${FOLDER}/history-repair.ts`,
-        'gap !== null || history.isLastStateCondemned(group)',
+        'gap !== null || history.damage.isLastStateCondemned(group)',
         'false',
       ],
     ],

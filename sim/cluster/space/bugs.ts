@@ -3,6 +3,7 @@
 import type { Bug } from '../bug.ts';
 
 const BUDGET = 'database/history/budget.ts';
+const FOLDER = 'database/history/history-folder.ts';
 const STORE = 'database/history/store.ts';
 const UNDOS = 'cluster/history/undos.ts';
 
@@ -39,7 +40,7 @@ export const SPACE_BUGS: Readonly<Record<string, Bug>> = {
   },
   'space: a restart forgets the undos': {
     story: 'space/restart',
-    edits: [[STORE, "if (kind === 'undo' || kind === 'load')", 'if (false)']],
+    edits: [[FOLDER, "if (kind === 'undo' || kind === 'load')", 'if (false)']],
   },
   'space: an undo does not keep its entries': {
     story: 'space/calm-limit',

@@ -70,7 +70,7 @@ export class CopyRooms {
       return null;
     }
     refuseIfSick(node);
-    const space = history.spaceForCopy(freeBytesOf(this.#parts), question.need);
+    const space = history.space.forCopy(freeBytesOf(this.#parts), question.need);
     return history.claims.claim(question.token, question.need, space);
   }
 }

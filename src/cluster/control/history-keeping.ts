@@ -1,5 +1,5 @@
 import type { GroupId } from '../../base/pure/ids.ts';
-import type { Keeping } from '../../database/history/store.ts';
+import type { Keeping } from '../../database/history/keeping.ts';
 import { isOfDroppedFork } from '../catalog/dropped-volumes.ts';
 import type { Catalog } from '../catalog/records.ts';
 import { volumeOf } from '../catalog/volume-rules.ts';

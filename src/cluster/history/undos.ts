@@ -208,7 +208,7 @@ export class Undos {
       const { placement } = this.#parts.agent.catalog.databases.get(group) ?? {};
       const stays = (placement?.goal ?? placement?.nodes)?.includes(this.#parts.node.incarnation);
       if (stays === false || (stays === true && !database.isVoter)) throw moved();
-      if (!history.fitsAboveLine(copyBytes)) return { kind: 'reserved', reason: BELOW_LINE };
+      if (!history.space.fitsAboveLine(copyBytes)) return { kind: 'reserved', reason: BELOW_LINE };
       return { kind: 'reserved' };
     });
   }

@@ -223,7 +223,7 @@ export class PastFetch {
     using entries = await this.#download(node, { kind: 'entries', from, to: end });
     // The sender skips damaged entries, and the rest must not replace intact ones.
     const blocks = new HistoryFile(store.options.disk, entries.path).blocks(-1);
-    const hasOwn = this.#own.last !== null || store.isLastStateCondemned(id);
+    const hasOwn = this.#own.last !== null || store.damage.isLastStateCondemned(id);
     if (hasOwn && recordedIn(blocks, index).tail.to < end)
       throw new QuorliteError('corrupt', `the history after index ${index} is damaged`);
     using state = index === 0 ? null : await this.#download(node, { kind: 'state' });

@@ -75,7 +75,7 @@ export class PastInventory {
     const recorder = machines.get(group)?.recorder ?? null;
     recorder?.flush();
     const applied = recorder?.last.index ?? 0;
-    const lacksState = counted === 'intact' && store.isLastStateCondemned(group);
+    const lacksState = counted === 'intact' && store.damage.isLastStateCondemned(group);
     const saved = lacksState ? NO_CHECKPOINT : savedStateOf(parts, group);
     const { index: checkpoint, clockMs: checkpointMs } = saved;
     const recorded = recordedIn(await blocksOf(source), checkpoint);

@@ -33,7 +33,7 @@ export async function replaceCondemned(
   const record = recordIn(agent.catalog, group);
   if (record === null || !hasWindow(parts, group)) return null;
   const gap = gapOf(parts, record, known);
-  if (gap !== null || history.isLastStateCondemned(group)) {
+  if (gap !== null || history.damage.isLastStateCondemned(group)) {
     const outcome = await exchange.receiver.fetch(group, null);
     const own = await PastInventory.take({ ...parts, signal: scope.signal }, record);
     if (gap === null ? own.end === 0 : !coversRange(own.history, gap)) {
@@ -42,7 +42,7 @@ export async function replaceCondemned(
       return { parts: [JSON.stringify(gap)], isLost, isPast: true, reason };
     }
   }
-  await finished(history.dropCondemned(group));
+  await finished(history.damage.dropCondemned(group));
   return null;
 }
 

@@ -47,7 +47,7 @@ export class HistoryKind implements ScrubKind {
   async scan(item: string, scan: ItemScan): Promise<void> {
     const { history } = this.#parts.node;
     const group = Number(item);
-    if (history.missingMarkerOf(group) !== null) await scan.suspect(MARKER);
+    if (history.damage.missingMarkerOf(group) !== null) await scan.suspect(MARKER);
     const files = history.filesOf(group).filter(({ path }) => path > scan.position);
     for (const file of files.sort((a, b) => (a.path < b.path ? -1 : 1))) {
       const bad = await this.#findDamage(group, file, (bytes) => scan.spend(bytes));
@@ -61,8 +61,8 @@ export class HistoryKind implements ScrubKind {
     const { history } = node;
     const group = Number(item);
     if (custodyOf(this.#parts, group).kind === 'none') return INTACT;
-    const marker = history.missingMarkerOf(group);
-    if (marker !== null) history.writeMarker(marker);
+    const marker = history.damage.missingMarkerOf(group);
+    if (marker !== null) history.damage.writeMarker(marker);
     const pace = new Pace(clock, scope.signal);
     const damaged: string[] = [];
     const gaps = gapsIn(parts);
@@ -72,7 +72,7 @@ export class HistoryKind implements ScrubKind {
       // The summary of the file lacks a block that was cut before the start.
       for (const { from, to } of file.segment === null ? bad : [])
         gaps.push({ from: from.index, to: to.index, newestMs: to.clockMs });
-      history.condemn(group, file);
+      history.damage.condemn(group, file);
       damaged.push(file.path);
     }
     const left = await replaceCondemned(this.#parts, group, gaps);

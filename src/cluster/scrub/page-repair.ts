@@ -179,7 +179,7 @@ export class PageRepair {
   async #takeOtherVersion(): Promise<boolean> {
     const { group, custody } = this.#files;
     if (custody.kind === 'ended') {
-      this.#parts.node.history.condemnLastState(group);
+      this.#parts.node.history.damage.condemnLastState(group);
       if ((await replaceCondemned(this.#parts, group, [])) !== null) return false;
     } else {
       const wasDamaged = (await this.#files.findState()).kind === 'damaged';

@@ -32,7 +32,7 @@ export interface Summary {
 
 /** A file of blocks. Only the process that has created it appends to it, so its end may be torn. */
 export class HistoryFile {
-  /** Whether it is damaged, or depends on a file that is. See `HistoryStore.condemn`. */
+  /** Whether it is damaged, or depends on a file that is. See `HistoryDamage.condemn`. */
   isCondemned = false;
   /** False if this process has written it. */
   mayBeTorn = true;

@@ -298,7 +298,7 @@ test('HistoryStore offers a fork of the past exactly the history that goes befor
   for (let index = 1; index <= 100; index++) append(2, index);
   const floorOf = (group: number): number => {
     const past = { group, clockMs: clock.calendar(), isUndo: false };
-    return store.spaceForCopy(FREE_BYTES.history, { past }).pastFloorBytes();
+    return store.space.forCopy(FREE_BYTES.history, { past }).pastFloorBytes();
   };
   assert.equal(floorOf(2), FREE_BYTES.history);
   const floorBytes = floorOf(1);
@@ -318,7 +318,7 @@ test('HistoryStore deletes the history of a claimed copy, and no other', () => {
   append(1, 1);
   append(2, 1);
   const size = { bytes: 50_000, extraBytes: 0 };
-  assert.equal(store.claims.claim('a', size, store.spaceForCopy(FREE_BYTES.history, {})), null);
+  assert.equal(store.claims.claim('a', size, store.space.forCopy(FREE_BYTES.history, {})), null);
   space.free = FREE_BYTES.history - size.bytes;
   store.makeRoomFor(0);
   assert.deepEqual([indexes(1), indexes(2)], [[1], []]);
@@ -336,8 +336,8 @@ function setUpLine(source: Partial<LineSource> = {}) {
 test('HistoryStore gives one file to a copy at the line, but none to a restore that fails', () => {
   const { store } = setUpLine();
   const size = { bytes: 50_000, extraBytes: 0 };
-  store.claims.claim('copy', size, store.spaceForCopy(GIB, {}));
-  store.claims.claim('restore', { ...size, isRestore: true }, store.spaceForCopy(GIB, {}));
+  store.claims.claim('copy', size, store.space.forCopy(GIB, {}));
+  store.claims.claim('restore', { ...size, isRestore: true }, store.space.forCopy(GIB, {}));
   store.claims.abandon('restore');
   store.onBelowLine();
   assert.equal(store.givenUp, 0);
