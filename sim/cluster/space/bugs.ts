@@ -3,6 +3,7 @@
 import type { Bug } from '../bug.ts';
 
 const BUDGET = 'database/history/budget.ts';
+const FOLDER = 'database/history/history-folder.ts';
 const STORE = 'database/history/store.ts';
 const UNDOS = 'cluster/history/undos.ts';
 
@@ -29,9 +30,17 @@ export const SPACE_BUGS: Readonly<Record<string, Bug>> = {
     story: 'space/calm-limit',
     edits: [['cluster/databases/drops.ts', 'return warnings;', 'return [];']],
   },
+  'space: two uploads get the same room': {
+    story: 'src/database/load/upload.test.ts',
+    edits: [['base/disk/account.ts', 'this.#reservations.add(promised)', 'void promised']],
+  },
+  'space: two snapshots get the same room': {
+    story: 'src/replication/journal/snapshots.test.ts',
+    edits: [['replication/journal/transfer-room.ts', '+= transfer.partial.missingBytes', '+= 0']],
+  },
   'space: a restart forgets the undos': {
     story: 'space/restart',
-    edits: [[STORE, "if (kind === 'undo' || kind === 'load')", 'if (false)']],
+    edits: [[FOLDER, "if (kind === 'undo' || kind === 'load')", 'if (false)']],
   },
   'space: an undo does not keep its entries': {
     story: 'space/calm-limit',
