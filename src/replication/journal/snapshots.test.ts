@@ -447,3 +447,15 @@ test('receive() keeps no room for a sender that has fallen silent', () => {
   receive(store, offerFor(STATE, 2));
   assert.throws(() => store.receive(offerFor(STATE, 1)), { code: 'disk-full' });
 });
+
+test('receive() deletes the part of an older snapshot that is in the way of the next', () => {
+  for (const isRestarted of [false, true]) {
+    const fixture = new Fixture();
+    const first = tightStore(fixture);
+    receive(first, offerFor(STATE)).append(chunkAt(STATE, 0, 2_000_000));
+    if (isRestarted) first.close();
+    const store = isRestarted ? fixture.open() : first;
+    const newer = { ...offerFor(STATE.toReversed()), position: { index: 8, term: 2 } };
+    assert.equal(receive(store, newer).missingBytes, STATE.length);
+  }
+});

@@ -181,12 +181,12 @@ export class SnapshotStore {
       throw known.failure;
     }
     const path = `${this.#directory}/${partNameOf(offer)}.part`;
+    // Delete obsolete partial files first, because each may be as large as the database.
+    this.discardPartials(offer.group, offer.position.index);
+    this.discardForeignPartials(path);
     if (!this.#disk.exists(path)) this.#room.require(offer);
     const partial = new PartialSnapshot({ disk: this.#disk, path, offer });
     this.#partials.set(partNameOf(offer), partial);
-    // Delete obsolete partial files now, because each may be as large as the database.
-    this.discardPartials(offer.group, offer.position.index);
-    this.discardForeignPartials();
     return { have: null, partial: this.#room.keep(partial) };
   }
 
@@ -325,12 +325,12 @@ export class SnapshotStore {
   }
 
   /** Deletes partial files whose transfer has not been resumed since the store was opened. */
-  discardForeignPartials(): void {
+  discardForeignPartials(keptPath: string | null = null): void {
     for (const name of this.#disk.list(this.#directory)) {
       const id = name.slice(0, -'.part'.length);
       const path = `${this.#directory}/${name}`;
       if (!name.endsWith('.part') || this.#partials.has(id) || this.#unfinished.has(path)) continue;
-      this.#disk.remove(path);
+      if (path !== keptPath) this.#disk.remove(path);
     }
   }
 
