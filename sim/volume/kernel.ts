@@ -43,6 +43,7 @@ export const AMPLE: Pick<Answers, 'room' | 'space'> = {
     rewrites: 1e15,
     changes: 1e15,
     deletions: 1e15,
+    surplusBytes: 0,
     quotaBytes: null,
   },
   space: { databaseBytes: 0, freeBytes: 1e15, quotaBytes: null },

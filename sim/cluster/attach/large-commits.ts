@@ -84,7 +84,7 @@ export async function shareRoom(scene: AttachScene): Promise<void> {
   const staging = stage(scene, holder);
   await world.sleep(5000);
   for (const { volume, roomBytes } of others)
-    scene.expect(before - roomBytes > 600_000, `${volume} may take the room of a staged commit`);
+    scene.expect(before - roomBytes > 350_000, `${volume} may take the room of a staged commit`);
   sent.resolve();
   await staging;
   await world.sleep(5000);

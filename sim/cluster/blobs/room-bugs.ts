@@ -33,7 +33,7 @@ export const ROOM_BUGS: Readonly<Record<string, Bug>> = {
     edits: [
       [
         'volume/core/write-admission.ts',
-        'allowance.takeBefore(use, { bytes, laterBytes, onRefused })',
+        'allowance.takeBefore({ use, bytes, commit }, onRefused)',
         'NO_STEPS',
       ],
     ],
@@ -65,6 +65,10 @@ export const ROOM_BUGS: Readonly<Record<string, Bug>> = {
   'room: a staged commit begins without it': {
     story: 'attach/large-room',
     edits: [['volume/core/commit-room.ts', '2 * size.bytes', 'size.bytes']],
+  },
+  'room: the pages that a commit cuts off need none': {
+    story: 'src/volume/core/commit-estimate.test.ts',
+    edits: [['volume/core/commit-estimate.ts', ' + cutPages * PAGE_BYTES', '']],
   },
   'room: free pages are no room': {
     story: 'blobs/full-deletions',

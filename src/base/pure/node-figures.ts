@@ -9,6 +9,8 @@ export interface NodeFigures {
   readonly diskFreeBytes: number;
   /** The line of `--keep-free`, or 0. Earlier releases do not report it. */
   readonly keepFreeBytes?: number;
+  /** Absent while the disk is sick, and in release 0.8. */
+  readonly diskUse?: DiskUse;
   /** The mean duration of its syncs. Null before the first. */
   readonly syncMs: number | null;
   /** How many of the databases in use it leads. */
@@ -21,6 +23,21 @@ export interface NodeFigures {
   readonly certificates: readonly CertificateFigures[];
   readonly volumes: readonly VolumeFigures[];
 }
+
+/** What takes the file system of a node's data directory. The first four add up to its size. */
+export interface DiskUse {
+  /** Databases, volumes with their WALs, temporary files, and the files of other programs. */
+  readonly dataBytes: number;
+  readonly journalBytes: number;
+  /** The history, the undos, and the entries that absent members lack. */
+  readonly historyBytes: number;
+  readonly freeBytes: number;
+  /** The part of the free space that running work has yet to take. */
+  readonly reservedBytes: number;
+}
+
+/** The largest commit of new pages, and of existing ones, for which a volume's disks have room. */
+export type CommitLimits = Readonly<Record<'addedBytes' | 'changedBytes', number>>;
 
 /** How many databases have the setting `copies`, lack a copy, have yet to move, and cannot. */
 export type PlacementCounts = Readonly<
@@ -47,6 +64,8 @@ export interface VolumeFigures {
   readonly lost: boolean;
   /** The use of each limit, the nearest first. Null unless this node has mounted the volume. */
   readonly shares: readonly LimitShare[] | null;
+  /** Absent unless this node has mounted the volume, and in release 0.8. */
+  readonly largestCommits?: CommitLimits;
   /** The state of each command of `volume mount` on this node. */
   readonly commands: readonly string[];
 }

@@ -8,6 +8,7 @@ import { withPassword } from '../connect.ts';
 import { standbysText } from '../doctor/application.ts';
 import type { Finding } from '../doctor/finding.ts';
 import { ageText, bytesText, columnLines, countText, print } from '../output.ts';
+import { commitLimitsText, diskUseText } from '../space-text.ts';
 import { roleOf } from './members.ts';
 import type { ViewOptions } from './options.ts';
 import { type ArchiveSummary, type Summary, summaryOf } from './summary.ts';
@@ -51,6 +52,7 @@ export function statusLines(summary: Summary): readonly string[] {
     '',
     `Databases: ${countText(databases)}${covered}`,
     ...(placement === undefined ? [] : [`Placement: ${placementText(placement)}`]),
+    ...spaceLines(summary),
     ...volumeLines(summary),
     ...claimLines(summary),
     ...redundancyLines(summary),
@@ -102,6 +104,18 @@ function applicationLines({ application }: Summary): string[] {
   const failures = nodes.reduce((sum, one) => sum + one.failures, 0);
   const standbys = nodes[0]?.everywhere ? '' : ` ${standbysText(application)}.`;
   return [`${applicationText(application)}.${standbys} Failures: ${countText(failures)}.`];
+}
+
+/** Shows the fullest disk, and the commits on each node that has mounted a volume. */
+function spaceLines({ nodes }: Summary): string[] {
+  const disks = nodes.flatMap(({ id, diskUse }) => (diskUse ? { id, diskUse } : []));
+  const fullest = disks.sort((a, b) => a.diskUse.freeBytes - b.diskUse.freeBytes).slice(0, 1);
+  return [
+    ...fullest.map(({ id, diskUse }) => `Disk:      ${diskUseText(id, diskUse)}`),
+    ...nodes.flatMap(({ id, largestCommits }) =>
+      largestCommits ? `Commits:   on ${id}, ${commitLimitsText(largestCommits)}` : [],
+    ),
+  ];
 }
 
 /** The line on the application covers its only volume. */

@@ -1,6 +1,6 @@
 /** Condenses the answers of the nodes to the document that `quorlite status --json` prints. */
 
-import type { PlacementCounts } from '../../base/pure/node-figures.ts';
+import type { CommitLimits, DiskUse, PlacementCounts } from '../../base/pure/node-figures.ts';
 import type { RedundancyReport } from '../../base/pure/redundancy.ts';
 import type { ApplicationSighting } from '../doctor/application.ts';
 import { withoutEffects } from '../doctor/causes.ts';
@@ -28,6 +28,10 @@ export interface NodeSummary {
   /** How many log entries of those databases it lacks. */
   readonly lagEntries: number | null;
   readonly diskFreeBytes: number | null;
+  /** Absent if unknown. */
+  readonly diskUse?: DiskUse;
+  /** Present if it has mounted a volume. Only disks count, so all its volumes have the same. */
+  readonly largestCommits?: CommitLimits;
   /** The age of its last pass over all its files; null before the first. Absent if unknown. */
   readonly checkedAgoMs?: number | null;
 }
@@ -132,6 +136,8 @@ function nodeOf(
     .flatMap(({ status }) => status.figures?.lags ?? [])
     .filter(({ member }) => member === id);
   const leads = own?.status.figures?.leads ?? null;
+  const diskUse = own?.status.figures?.diskUse;
+  const largestCommits = own?.status.figures?.volumes.flatMap((one) => one.largestCommits ?? [])[0];
   const isLagKnown = up && !seen.some(isOlder) && (lags.length > 0 || (leads ?? 0) > 0);
   return {
     id,
@@ -144,6 +150,8 @@ function nodeOf(
     leads,
     lagEntries: isLagKnown ? lags.reduce((sum, { entries }) => sum + entries, 0) : null,
     diskFreeBytes: own?.status.figures?.diskFreeBytes ?? null,
+    ...(diskUse && { diskUse }),
+    ...(largestCommits && { largestCommits }),
     ...(own?.status.scrub && { checkedAgoMs: own.status.scrub.lastPassAgeMs }),
   };
 }

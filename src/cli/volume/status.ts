@@ -6,6 +6,7 @@ import type { Waiting } from '../../volume/store/waiting-paths.ts';
 import { askAny } from '../cluster/members.ts';
 import { connectTo } from '../connect.ts';
 import { bytesText, columnLines, countText, print } from '../output.ts';
+import { commitLimitsText, diskUseText } from '../space-text.ts';
 import type { VolumeStatusOptions } from './options.ts';
 
 type MountStatus = NonNullable<VolumeStatus['mount']>;
@@ -46,14 +47,13 @@ export async function showVolumes(options: VolumeStatusOptions): Promise<number>
 }
 
 function blocksOf(status: VolumeStatus): string[][] {
-  const { volume, historyFrom, mount, room } = status;
+  const { volume, historyFrom, mount } = status;
   const history = historyFrom === null ? 'none known' : `back to ${historyFrom}`;
   const rows = [...limitRows(status), ...usageRows(status), ...excludedRows(status)];
   rows.push(['History:', history]);
   if (status.claim) rows.unshift(['Claim:', claimLabel(status.claim)]);
   if (typeof status.appVersion === 'string') rows.push(['Version:', status.appVersion]);
-  rows.push(...durabilityRows(status));
-  if (room !== null) rows.push(['Room:', `${bytesText(room.bytes)}, on ${room.node}`]);
+  rows.push(...durabilityRows(status), ...roomRows(status));
   if (mount === null)
     return [
       [`No node reports a mount of the volume ${volume}.${UNMOUNTED[status.state] ?? ''}`],
@@ -91,6 +91,14 @@ function durabilityRows({ kind, durability, mount }: VolumeStatus): string[][] {
   if (mount?.durability !== 'strict') return [['Durability:', 'fsync']];
   const unless = kind === 'application' ? ', unless "run" has --durability strict' : '';
   return [['Durability:', `fsync from the next mount${unless}`]];
+}
+
+function roomRows({ room, diskUse }: VolumeStatus): string[][] {
+  if (room === null) return [];
+  const rows = [['Room:', `${bytesText(room.bytes)}, on ${room.node}`]];
+  if (room.largestCommits) rows.push(['Commits:', commitLimitsText(room.largestCommits)]);
+  if (diskUse) rows.push(['Disk:', diskUseText(room.node, diskUse)]);
+  return rows;
 }
 
 function limitRows({ sizeBytes, maxBytes }: VolumeStatus): string[][] {

@@ -4,6 +4,7 @@ import type { QuorliteError } from '../../base/pure/errors.ts';
 import type { Commit, DroppedDatabase, Restored } from '../../base/pure/history.ts';
 import type { GroupId, NodeId } from '../../base/pure/ids.ts';
 import type { PageOptions } from '../../base/pure/name-page.ts';
+import type { DiskUse } from '../../base/pure/node-figures.ts';
 import type { RedundancyOptions, RedundancyReport } from '../../base/pure/redundancy.ts';
 import { DatabaseRouter, lostName } from '../../database/requests/database-router.ts';
 import type { Database } from '../../database/requests/database.ts';
@@ -18,6 +19,7 @@ import { saveSinkPosition } from '../catalog/transitions.ts';
 import { droppedMetadataIn } from '../catalog/volume-rules.ts';
 import type { Named } from '../control/agent.ts';
 import { publishReadings } from '../control/clock-publisher.ts';
+import { diskUseOf } from '../control/disk-use.ts';
 import { checkpointEarly } from '../control/early-checkpoints.ts';
 import { isOnAllNodes } from '../control/first-copies.ts';
 import { keepUpMemory } from '../control/memory-upkeep.ts';
@@ -266,6 +268,11 @@ export class NodeDatabases implements DatabaseRegistry {
     if (this.#member?.agent.isStopped !== false) return null;
     const { agent, node } = this.#member;
     return node.report((id) => agent.catalog.databases.get(id)?.name ?? null);
+  }
+
+  /** Returns null while the node is not a member, or cannot measure its disk. */
+  diskUse(): DiskUse | null {
+    return this.#member === null ? null : diskUseOf(this.#member.node);
   }
 
   async redundancy(options?: RedundancyOptions): Promise<RedundancyReport> {

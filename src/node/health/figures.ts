@@ -27,10 +27,12 @@ export function figuresOf(sources: FigureSources): NodeFigures | null {
     member,
     entries: all.reduce((sum, { entries }) => sum + entries, 0),
   }));
+  const diskUse = databases.diskUse();
   return {
     connected,
     diskFreeBytes,
     keepFreeBytes,
+    ...(diskUse && { diskUse }),
     syncMs: syncs.count === 0 ? null : syncs.sumMs / syncs.count,
     leads: awake.filter(({ role }) => role === 'leader').length,
     lags,
@@ -43,13 +45,15 @@ export function figuresOf(sources: FigureSources): NodeFigures | null {
 
 /** The result names no file. */
 export function volumeFiguresOf(report: BriefVolumeReport): VolumeFigures {
-  const { volume, claim, holder, state, commands } = report;
+  const { volume, claim, holder, state, commands, room } = report;
+  const largestCommits = room?.largestCommits;
   return {
     volume,
     ...(claim && { claim: claimName(claim) }),
     holder,
     lost: state === 'lost',
     shares: sharesOf(report),
+    ...(largestCommits && { largestCommits }),
     commands: commands.map((one) => one.state),
   };
 }

@@ -1,7 +1,16 @@
+import { neededBytesOf } from './commit-room.ts';
 import { FileError, type Inode } from './inode.ts';
 import { NO_STEPS } from './no-steps.ts';
 import type { OpenFiles } from './open-files.ts';
-import { ask, type Answers, type RoomUse, type Steps } from './protocol.ts';
+import {
+  ask,
+  type Answers,
+  type CommitRoom,
+  PIECE_BYTES,
+  type RoomUse,
+  type RoomWish,
+  type Steps,
+} from './protocol.ts';
 
 /** An answer is used for this long, because other programs fill the disks too. */
 const VALID_NS = 250_000_000n;
@@ -11,13 +20,6 @@ const VALID_IN_SAVE_NS = VALID_NS + 2_000_000_000n;
 
 /** An answer is used for this part of its room, because other volumes get the same answer. */
 const SHARE = 1 / 8;
-
-/** The room for a call, and for what must follow it. */
-export interface RoomNeed {
-  readonly bytes: number;
-  readonly laterBytes: number;
-  readonly onRefused: (() => void) | null;
-}
 
 /**
  * The disk space that calls may take. The store cannot refuse a message, so a call must get its
@@ -35,27 +37,35 @@ export class Allowance {
   }
 
   /**
-   * Takes `bytes`, if `laterBytes` would fit as well.
+   * Takes the bytes of `wish`, if its commit would fit as well.
    *
    * @throws {FileError} `ENOSPC`, after a call of `onRefused`
    */
-  takeBefore(use: RoomUse, need: RoomNeed): Steps {
-    if (!this.#isKnownToFit(use, need.bytes + need.laterBytes)) return this.#askFor(use, need);
-    this.#takenBytes += need.bytes;
+  takeBefore(wish: RoomWish, onRefused: (() => void) | null): Steps {
+    if (!this.#isKnownToFit(wish)) return this.#askFor(wish, onRefused);
+    this.#takenBytes += wish.bytes;
     return NO_STEPS;
   }
 
   /** @throws {FileError} `ENOSPC` */
   take(use: RoomUse, bytes: number): Steps {
-    return this.takeBefore(use, { bytes, laterBytes: 0, onRefused: null });
+    return this.takeBefore({ use, bytes, commit: null }, null);
   }
 
-  /** For work that can be left out: no history gives way for it, and no refusal is logged. */
+  /** For work that can be left out: no history gives way for it, and no refusal is reported. */
   *takeIfSpare(use: RoomUse, bytes: number): Steps<boolean> {
-    const fits =
-      this.#isKnownToFit(use, bytes) || bytes <= (yield* ask({ kind: 'room', use, bytes: 0 }))[use];
+    const isKnown = this.#isKnownToFit({ use, bytes, commit: null });
+    const question = { kind: 'room', use, bytes: 0, commit: null } as const;
+    const fits = (isKnown && this.#isKnownToBeFree(bytes)) || bytes <= (yield* ask(question))[use];
     if (fits) this.#takenBytes += bytes;
     return fits;
+  }
+
+  /** Has this machine free the room of an admitted commit, before the mount's copy takes it. */
+  *clearFor({ mountBytes, eachNodeBytes }: CommitRoom): Steps {
+    const bytes = mountBytes + eachNodeBytes;
+    if (mountBytes <= PIECE_BYTES || this.#isKnownToBeFree(bytes)) return;
+    yield* this.#renew({ use: 'changes', bytes, commit: null });
   }
 
   /** For a change of an inode that adds nothing. @throws {FileError} `ENOSPC` */
@@ -78,17 +88,17 @@ export class Allowance {
     return this.#isWithinQuota(bytes) ? NO_STEPS : this.#askForQuota(bytes);
   }
 
-  *#askFor(use: RoomUse, { bytes, laterBytes, onRefused }: RoomNeed): Steps {
-    const room = yield* this.#renew(use, bytes + laterBytes);
-    if (bytes + laterBytes > room[use]) {
+  *#askFor(wish: RoomWish, onRefused: (() => void) | null): Steps {
+    const room = yield* this.#renew(wish);
+    if (neededBytesOf(wish, room) > room[wish.use]) {
       onRefused?.();
       throw new FileError('ENOSPC');
     }
-    this.#takenBytes += bytes;
+    this.#takenBytes += wish.bytes;
   }
 
   *#askForQuota(bytes: number): Steps {
-    yield* this.#renew('changes', 0);
+    yield* this.#renew({ use: 'changes', bytes: 0, commit: null });
     if (!this.#isWithinQuota(bytes)) throw new FileError('ENOSPC');
   }
 
@@ -97,19 +107,27 @@ export class Allowance {
     return bytes + this.#takenBytes <= (this.#known?.room.quotaBytes ?? Infinity);
   }
 
-  *#renew(use: RoomUse, bytes: number): Steps<Answers['room']> {
-    const room = yield* ask({ kind: 'room', use, bytes });
+  *#renew(wish: RoomWish): Steps<Answers['room']> {
+    const room = yield* ask({ kind: 'room', ...wish });
     this.#known = { room, atNs: this.#nowNs() };
     this.#takenBytes = 0;
     return room;
   }
 
-  #isKnownToFit(use: RoomUse, bytes: number): boolean {
+  /** The room for `changes` is on this machine, and never counts what may be discarded. */
+  #isKnownToBeFree(bytes: number): boolean {
+    return this.#known !== null && this.#takenBytes + bytes <= this.#known.room.changes;
+  }
+
+  #isKnownToFit(wish: RoomWish): boolean {
     if (this.#known === null) return false;
+    const { use } = wish;
     const ageNs = this.#nowNs() - this.#known.atNs;
-    const room = this.#known.room[use];
+    const { room } = this.#known;
+    // The node makes room only when it is asked, so an answer ends before the free space does.
+    const freeBytes = use === 'deletions' ? room[use] : Math.min(room[use], room.changes);
     const validNs = this.#files.isRewriting ? VALID_IN_SAVE_NS : VALID_NS;
-    const isValid = ageNs >= 0 && ageNs < validNs && this.#takenBytes <= room * SHARE;
-    return isValid && this.#takenBytes + bytes <= room;
+    const isValid = ageNs >= 0 && ageNs < validNs && this.#takenBytes <= freeBytes * SHARE;
+    return isValid && this.#takenBytes + neededBytesOf(wish, room) <= room[use];
   }
 }

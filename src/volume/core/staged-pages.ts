@@ -22,7 +22,7 @@ export interface LargeCommit {
   readonly changed: PageSet;
   /** The size of the database after the commit. Later pages are left out. */
   readonly pageCount: number;
-  /** The disk space that it needs. */
+  /** The disk space that it needs on each node. */
   readonly roomBytes: number;
   readonly placeOf: (page: number) => PagePlace;
 }

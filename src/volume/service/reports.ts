@@ -2,10 +2,12 @@
 
 import { decodeText, encodeText } from '../../base/pure/bytes.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
+import type { DiskUse } from '../../base/pure/node-figures.ts';
 import { extendedMs } from '../../base/pure/silence.ts';
 import { isOperational, nullIf } from '../../base/system/failures.ts';
 import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import type { DatabaseRecord } from '../../cluster/catalog/records.ts';
+import { diskUseOf } from '../../cluster/control/disk-use.ts';
 import { Peers } from '../../cluster/control/peers.ts';
 import { timeText } from '../../database/history/moment.ts';
 import { failureOf } from '../../database/state/failure.ts';
@@ -40,13 +42,15 @@ export interface NodeVolumeReport extends VolumeEntry {
   /** Null unless the node has mounted the volume. */
   readonly activity: ActivityReport | null;
   readonly room: RoomReport | null;
+  /** Absent while the node's disk is sick, and in release 0.8. */
+  readonly diskUse?: DiskUse;
   /** Since the node's start: the blobs found damaged on all nodes, and the parts repaired here. */
   readonly damage: { readonly lost: number; readonly repairs: number };
   readonly commands: readonly CommandReport[];
 }
 
 /** `databaseBytes` is 0 unless the node has mounted the volume, and that has a size limit. */
-export type BriefVolumeReport = Omit<NodeVolumeReport, 'oldestMs'>;
+export type BriefVolumeReport = Omit<NodeVolumeReport, 'oldestMs' | 'diskUse'>;
 
 /** What the cluster knows of a volume. */
 export interface VolumeStatus extends VolumeEntry, Pick<NodeVolumeReport, 'limits' | 'room'> {
@@ -56,6 +60,8 @@ export interface VolumeStatus extends VolumeEntry, Pick<NodeVolumeReport, 'limit
   readonly usage: ResourceAmounts | null;
   /** The length of the excluded files on each node that has any. Release 0.8 reports none. */
   readonly excludedFiles?: readonly { readonly node: NodeId; readonly bytes: number }[];
+  /** What takes the disk of the node that `room` names. Absent if that is unknown. */
+  readonly diskUse?: DiskUse;
   /** The oldest moment in any node's history. */
   readonly historyFrom: string | null;
   readonly mount: (Omit<ActivityReport, 'usage'> & { readonly node: NodeId }) | null;
@@ -102,8 +108,11 @@ export class VolumeReports {
 
   /** This node's report on each volume of the cluster. */
   get own(): NodeVolumeReport[] {
-    return this.brief.map((report) => ({
+    const { brief } = this;
+    const diskUse = brief.length === 0 ? null : diskUseOf(this.#parts.node);
+    return brief.map((report) => ({
       ...report,
+      ...(diskUse && { diskUse }),
       databaseBytes: databaseBytesIn(this.#parts, report.volume),
       oldestMs: oldestMomentMs(this.#parts, report.volume),
     }));
@@ -194,7 +203,9 @@ export class VolumeReports {
       .map((one) => ({ node: one.node, bytes: one.excludedBytes ?? 0 }))
       .filter(({ bytes }) => bytes > 0)
       .sort((a, b) => a.node.localeCompare(b.node));
-    const known = { ...entry, commands, limits, room, historyFrom, excludedFiles };
+    const diskUse = reports.find((one) => one.node === room?.node)?.diskUse;
+    const space = { room, excludedFiles, ...(diskUse && { diskUse }) };
+    const known = { ...entry, ...space, commands, limits, historyFrom };
     if (activity !== null) {
       const { usage, ...mount } = activity;
       // An option of `run` outranks the setting, which a holder that is cut off may not know.

@@ -281,7 +281,7 @@ export class MoveIn {
     const isClaimed = await this.#source.claim?.(this.#writtenBytes);
     // History gives way only after a claimed copy, which borrows from the reserve until then.
     const use = isClaimed === true ? 'conversions' : usualUse;
-    if ((await account.grant({ kind: 'room', use, bytes }))[use] < bytes)
+    if ((await account.grant({ use, bytes, commit: null }))[use] < bytes)
       throw this.#refusal(`the disk of node ${account.report.node} is full. Free some space`);
   }
 

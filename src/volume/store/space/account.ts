@@ -1,38 +1,43 @@
 /**
  * One tenure's account of disk space. A transaction that has begun is repeated until it succeeds,
  * so the core asks for room first. That room must be on this node and on a majority.
+ *
+ * What the nodes may discard counts as free. A transaction asks again with each page, and may yet
+ * be refused, so this node deletes only for the bytes that are due, and asks no other to delete.
  */
 
 import { FREE_BYTES } from '../../../base/disk/free-space.ts';
 import type { GroupId, NodeId } from '../../../base/pure/ids.ts';
-import { LogLimit } from '../../../base/pure/logger.ts';
+import type { CommitLimits } from '../../../base/pure/node-figures.ts';
+import { problemsOf } from '../../../base/pure/problems/list.ts';
 import { isOperational } from '../../../base/system/failures.ts';
 import type { Scope } from '../../../base/system/scope.ts';
-import { freeBytesOf } from '../../../cluster/control/free-bytes.ts';
 import type { Parts } from '../../../cluster/control/parts.ts';
 import { failureOf } from '../../../database/state/failure.ts';
 import { isWitnessIn } from '../../../replication/raft/config.ts';
 import { freePagesIn } from '../../../sqlite/pages/first-page.ts';
 import type { PinnedPages } from '../../../sqlite/pages/versioned-pages.ts';
+import { largestCommitsIn } from '../../core/commit-room.ts';
 import {
   type Answers,
   type DatabaseToken,
   type MetadataChange,
   PAGE_BYTES,
   PIECE_BYTES,
-  type Question,
   type Room,
-  type RoomUse,
+  type RoomWish,
   type StagedPages,
 } from '../../core/protocol.ts';
 import type { Placement } from '../../tables/blob-writer.ts';
 import { databaseBytesIn } from '../../tables/databases.ts';
-import { makeRoom, type NodeSpace, spaceOf, type SpaceSurvey } from './node-space.ts';
+import { makeRoom, type NodeSpace, type SpaceSurvey } from './node-space.ts';
+import { type AdmissionFacts, refusalOf } from './refusal.ts';
 import {
+  dueBytesOf,
+  fits,
   fullestNeeded,
   type MetadataSpace,
   placementOf,
-  type RoomFacts,
   roomOf,
   shouldShrink,
   witnessBytesOf,
@@ -51,10 +56,15 @@ export interface SpaceAccountOptions {
 export interface RoomReport {
   readonly bytes: number;
   readonly node: NodeId;
+  /** Release 0.8 reports none. */
+  readonly largestCommits?: CommitLimits;
 }
 
-/** Whether the space counts that is being freed, or would be. */
-type Horizon = 'now' | 'soon';
+/**
+ * `discarded` also counts the space that is being freed, or would be. `soon` further trusts the
+ * last answers of the other nodes, although more has been sent since.
+ */
+type Horizon = 'now' | 'discarded' | 'soon';
 
 /** Another node is asked after this long for each GiB that it has free, within these bounds. */
 const ASK_MS = { min: 250, max: 2000 };
@@ -66,20 +76,15 @@ const LOOK_MS = 100;
 /** After a wait in vain, calls are refused at once for this long, or until the next deletion. */
 const IMPATIENT_MS = 60_000;
 
-const LOG_MS = 60_000;
-
 /** Its methods throw a `QuorliteError` if this node's disk fails. */
 export class SpaceAccount {
   readonly #parts: Parts;
   readonly #options: SpaceAccountOptions;
-  readonly #logLimit: LogLimit;
   /** The answer of each other voter, with `#sentBytes` at the time of the question. */
   readonly #others = new Map<NodeId, NodeSpace & { readonly sentBytes: number }>();
   readonly #watched = new Set<NodeId>();
   readonly #bookings = new Map<DatabaseToken, number>();
   #sentBytes = 0;
-  /** What a waiting call needs. */
-  #wantedBytes = 0;
   /** The latest deletions, of which the collectors may not know yet. */
   #deleted = { bytes: 0, until: 0 };
   #patientAt = 0;
@@ -88,13 +93,13 @@ export class SpaceAccount {
   constructor(parts: Parts, options: SpaceAccountOptions) {
     this.#parts = parts;
     this.#options = options;
-    this.#logLimit = new LogLimit(parts.clock, LOG_MS);
     options.survey.bookings.add(this.#bookings);
     options.scope.onStop(() => options.survey.bookings.delete(this.#bookings));
     this.#watchVoters();
     options.scope.every(ASK_MS.max, () => this.#watchVoters());
   }
 
+  /** The room that needs no deletion. */
   get room(): Room {
     return roomOf(this.#facts('now'));
   }
@@ -111,7 +116,8 @@ export class SpaceAccount {
 
   get report(): RoomReport {
     const facts = this.#facts('soon');
-    return { bytes: roomOf(facts).files, node: facts.node };
+    const room = roomOf(facts);
+    return { bytes: room.files, node: facts.node, largestCommits: largestCommitsIn(room, facts) };
   }
 
   /** A database that sleeps, or is being repaired, counts as it was last seen. */
@@ -157,51 +163,51 @@ export class SpaceAccount {
   }
 
   /** Answers the core. It needs no other node, and waits only for space that is being freed. */
-  async grant({ use, bytes }: Extract<Question, { kind: 'room' }>): Promise<Answers['room']> {
-    const { logger } = this.#parts;
-    let facts = this.#facts('now');
-    if (roomOf(facts)[use] < bytes) {
-      await this.#awaitRoom(use, bytes);
-      facts = this.#facts('now');
-    }
-    const room = roomOf(facts);
-    if (room[use] < bytes && this.#logLimit.allows())
-      logger.error?.(
-        'A volume lacks disk space, and refuses writes that need it. Delete files, or enlarge ' +
-          'the disk. See: quorlite help volume-space.md',
-        {
-          volume: this.#options.volume,
-          fullNode: facts.node,
-          neededBytes: bytes,
-          roomBytes: room[use],
-        },
-      );
-    return { ...room, quotaBytes: this.#quotaBytes };
+  async grant(wish: RoomWish): Promise<Answers['room']> {
+    const facts = await this.#admit(wish);
+    if (!fits(wish, facts))
+      problemsOf(this.#parts.logger).raise(refusalOf(this.#options.volume, wish, facts));
+    return { ...roomOf(facts), surplusBytes: facts.surplusBytes, quotaBytes: this.#quotaBytes };
   }
 
   /** Whether the disks take `bytes` more in new files. Free pages do not count. */
   async hasRoom(bytes: number): Promise<boolean> {
     const needed = bytes + FREE_BYTES.files - FREE_BYTES.sqliteFiles;
-    await this.#awaitRoom('sqliteFiles', needed);
-    return this.room.sqliteFiles >= needed;
+    const wish = { use: 'sqliteFiles', bytes: needed, commit: null } as const;
+    return fits(wish, await this.#admit(wish));
   }
 
-  async #awaitRoom(use: RoomUse, bytes: number): Promise<void> {
+  /** Returns the facts that decide on a wish, after waiting for the space that is being freed. */
+  async #admit(wish: RoomWish): Promise<AdmissionFacts> {
     const { clock } = this.#parts;
     const { scope } = this.#options;
+    let facts = this.#factsFor(wish);
+    if (fits(wish, facts)) return facts;
     const deadline = clock.now() + FREEING_MS;
-    while (this.room[use] < bytes && clock.now() >= this.#patientAt) {
-      if (roomOf(this.#facts('soon', this.#deletedBytes))[use] < bytes) break;
+    while (!fits(wish, facts) && clock.now() >= this.#patientAt) {
+      if (!fits(wish, this.#facts('soon', this.#deletedBytes))) break;
       // History must not go for a write that is refused all the same.
-      this.#wantedBytes = roomOf(this.#facts('soon'))[use] < bytes ? 0 : bytes;
-      makeRoom(this.#parts, this.#wantedBytes);
+      makeRoom(this.#parts, fits(wish, this.#facts('soon')) ? dueBytesOf(wish) : 0);
       await scope.sleep(LOOK_MS);
       scope.signal.throwIfAborted();
+      facts = this.#factsFor(wish);
       if (clock.now() < deadline) continue;
       this.#patientAt = clock.now() + IMPATIENT_MS;
       this.#deleted.bytes = 0;
     }
-    this.#wantedBytes = 0;
+    return facts;
+  }
+
+  /** What the nodes may discard counts as free, if the bytes that are due fit without it. */
+  #factsFor(wish: RoomWish): AdmissionFacts {
+    const now = this.#facts('now');
+    if (fits(wish, now)) return now;
+    const unbooked = { ...now, backlogBytes: this.#options.backlogBytes() };
+    if (roomOf(unbooked)[wish.use] < dueBytesOf(wish)) return now;
+    const facts = { ...this.#facts('discarded'), ownBytes: now.ownBytes };
+    // The mount writes faster than the history's sweep comes.
+    if (fits(wish, facts)) makeRoom(this.#parts, dueBytesOf(wish));
+    return facts;
   }
 
   get #quotaBytes(): number | null {
@@ -228,17 +234,18 @@ export class SpaceAccount {
     if (this.#deleted.bytes >= PIECE_BYTES) this.#patientAt = 0;
   }
 
-  #facts(horizon: Horizon, addedBytes = 0): RoomFacts & { readonly node: NodeId } {
+  #facts(horizon: Horizon, addedBytes = 0): AdmissionFacts {
     const { id, host } = this.#parts.node;
     const { voters } = host.config;
     const bytesOf = ({ freeBytes, reclaimableBytes }: NodeSpace): number =>
       horizon === 'now' ? freeBytes : freeBytes + reclaimableBytes + addedBytes;
-    const ownBytes = horizon === 'now' ? freeBytesOf(this.#parts) : bytesOf(spaceOf(this.#parts));
+    const { survey } = this.#options;
+    const ownBytes = horizon === 'now' ? survey.freeBytes : bytesOf(survey.own);
     const own = { node: id, bytes: ownBytes };
     const answering = voters.flatMap((node) => {
       const space = this.#others.get(node);
       if (space === undefined) return node === id ? own : [];
-      const unseenBytes = horizon === 'now' ? this.#sentBytes - space.sentBytes : 0;
+      const unseenBytes = horizon === 'soon' ? 0 : this.#sentBytes - space.sentBytes;
       const bytes = bytesOf(space) - unseenBytes;
       return { node, bytes: isWitnessIn(host.config, node) ? witnessBytesOf(bytes) : bytes };
     });
@@ -248,8 +255,10 @@ export class SpaceAccount {
     const { spareBytes } = this.#parts.node.opened.storage.journal.status();
     return {
       node,
+      activeNode: id,
       ownBytes,
       sharedBytes: bytes,
+      surplusBytes: bytes < ownBytes ? ownBytes - bytes : 0,
       backlogBytes,
       spareBytes,
       metadata: this.metadata,
@@ -267,7 +276,7 @@ export class SpaceAccount {
     this.#watched.add(voter);
     while (!scope.isStopped && this.#parts.node.host.config.voters.includes(voter)) {
       const sentBytes = this.#sentBytes;
-      const space = await survey.ask(voter, this.#wantedBytes);
+      const space = await survey.ask(voter);
       if (space === null) this.#others.delete(voter);
       else this.#others.set(voter, { ...space, sentBytes });
       const gibibytes = space === null ? 0 : space.freeBytes / 2 ** 30;

@@ -1,12 +1,14 @@
+import { accountOf } from '../../../base/disk/account.ts';
+import { FREE_BYTES } from '../../../base/disk/free-space.ts';
 import { decodeText, encodeText } from '../../../base/pure/bytes.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
-import type { NodeId } from '../../../base/pure/ids.ts';
+import type { GroupId, NodeId } from '../../../base/pure/ids.ts';
 import { nullIf } from '../../../base/system/failures.ts';
-import { freeBytesOf, growthsOf } from '../../../cluster/control/free-bytes.ts';
+import { freeBytesOf } from '../../../cluster/control/free-bytes.ts';
 import type { Parts } from '../../../cluster/control/parts.ts';
 import { Peers } from '../../../cluster/control/peers.ts';
 import { TOPIC } from '../../../replication/replica/topics.ts';
-import type { DatabaseToken } from '../../core/protocol.ts';
+import { type DatabaseToken, PAGE_BYTES } from '../../core/protocol.ts';
 
 /** The disk of one node. */
 export interface NodeSpace {
@@ -20,35 +22,34 @@ export interface NodeSpace {
 /** A node that takes longer counts as down. */
 const ANSWER_MS = 3000;
 
-/** Measures this node. @throws {QuorliteError} `disk` */
-export function spaceOf(parts: Parts): NodeSpace {
-  const { node } = parts;
-  const cut = growthsOf(node).reduce((sum, { bytes }) => sum + Math.max(0, -bytes), 0);
-  const kept = node.history.reclaimableBytes + node.opened.missed.reclaimableBytes;
-  return { freeBytes: freeBytesOf(parts), reclaimableBytes: kept + cut };
-}
-
-/** Begins to free disk space for a write of `bytes`. @throws {QuorliteError} `disk` */
+/** Begins to free disk space for `bytes` that this node is about to write. @throws `disk` */
 export function makeRoom({ node }: Parts, bytes: number): void {
   if (node.opened.disks.hangs) return;
-  node.opened.missed.makeRoomFor(bytes);
-  node.history.makeRoomFor(bytes);
-  for (const { group } of growthsOf(node).filter((one) => one.bytes < 0))
-    node.host.groups.replica(group)?.compact(node.blobs.trailingBytes, () => {});
+  const wantedBytes = bytes + accountOf(node.opened.disk).owedBytes;
+  node.opened.missed.makeRoomFor(wantedBytes);
+  node.history.makeRoomFor(wantedBytes);
+  shortenFiles(node);
 }
 
-/** Lets the active node ask the others for their space. */
+/** Measures this node, and lets the active node ask the others for their space. */
 export class SpaceSurvey {
   /** What the staged commits of each volume that this node holds have yet to take. */
   readonly bookings: Set<ReadonlyMap<DatabaseToken, number>> = new Set();
+  readonly #parts: Parts;
+  /** Release 0.8 deletes history for the number in a question. So we send 0, and ignore it. */
   readonly #peers: Peers<number>;
 
   constructor(parts: Parts) {
-    this.#peers = new Peers(parts.node, TOPIC.volumeRoom, (wantedBytes) => {
-      if (wantedBytes > 0) makeRoom(parts, wantedBytes);
-      const space = { ...spaceOf(parts), bookedBytes: this.bookedBytes };
-      return Promise.resolve(encodeText(JSON.stringify(space)));
+    const { node, scope } = parts;
+    const { disk, disks, space } = node.opened;
+    this.#parts = parts;
+    this.#peers = new Peers(node, TOPIC.volumeRoom, () => {
+      if (space.freeBytes < FREE_BYTES.history && !disks.hangs) shortenFiles(node);
+      const own = { ...this.own, bookedBytes: this.bookedBytes };
+      return Promise.resolve(encodeText(JSON.stringify(own)));
     });
+    const promise = accountOf(disk).promise(() => this.bookedBytes);
+    scope.onStop(() => promise[Symbol.dispose]());
   }
 
   get bookedBytes(): number {
@@ -56,11 +57,40 @@ export class SpaceSurvey {
     return all.reduce((sum, bytes) => sum + bytes, 0);
   }
 
-  /** The node begins to make room for `wantedBytes`. Returns null if it is down. */
-  async ask(id: NodeId, wantedBytes: number): Promise<NodeSpace | null> {
+  /** Counts the bookings as free, because a volume subtracts those of all nodes. @throws `disk` */
+  get freeBytes(): number {
+    const { disk } = this.#parts.node.opened;
+    const reservedBytes = accountOf(disk).reservedBytes - this.bookedBytes;
+    return freeBytesOf(this.#parts) - reservedBytes;
+  }
+
+  /** @throws {QuorliteError} `disk` */
+  get own(): NodeSpace {
+    const { node } = this.#parts;
+    const cut = cutsOf(node).reduce((sum, { bytes }) => sum + bytes, 0);
+    const kept = node.history.reclaimableBytes + node.opened.missed.reclaimableBytes;
+    return { freeBytes: this.freeBytes, reclaimableBytes: kept + cut };
+  }
+
+  /** Returns null if the node is down. */
+  async ask(id: NodeId): Promise<NodeSpace | null> {
     const answer = await this.#peers
-      .ask(id, wantedBytes, { timeoutMs: ANSWER_MS })
+      .ask(id, 0, { timeoutMs: ANSWER_MS })
       .catch(nullIf((error) => error instanceof QuorliteError));
     return answer && (JSON.parse(decodeText(answer)) as NodeSpace);
   }
+}
+
+/** Begins the checkpoints that free space. */
+function shortenFiles(node: Parts['node']): void {
+  for (const { group } of cutsOf(node))
+    node.host.groups.replica(group)?.compact(node.blobs.trailingBytes, () => {});
+}
+
+/** Returns the databases in memory whose files the next checkpoint shortens, and by how much. */
+function cutsOf({ machines }: Parts['node']): { group: GroupId; bytes: number }[] {
+  return [...machines].flatMap(([group, { bytes, recorder }]) => {
+    const cutBytes = recorder === null ? 0 : recorder.main.pageCount * PAGE_BYTES - bytes;
+    return cutBytes > 0 ? { group, bytes: cutBytes } : [];
+  });
 }

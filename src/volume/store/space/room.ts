@@ -1,7 +1,8 @@
 /** How much a volume may still write. Nothing here does I/O. */
 
 import { FREE_BYTES } from '../../../base/disk/free-space.ts';
-import { PIECE_BYTES, type Room } from '../../core/protocol.ts';
+import { neededBytesOf } from '../../core/commit-room.ts';
+import { PIECE_BYTES, type Room, type RoomWish, type Surplus } from '../../core/protocol.ts';
 import type { Placement } from '../../tables/blob-writer.ts';
 import { BLOCKS_BYTES_MAX, METADATA_BYTES_MAX } from '../../tables/limits.ts';
 
@@ -40,6 +41,19 @@ export function roomOf(facts: RoomFacts): Room {
     changes: Math.max(0, ownBytes - FREE_BYTES.writes),
     deletions: Math.max(spareBytes, ownBytes - FREE_BYTES.writes),
   };
+}
+
+/** Whether the room of its use holds a wish. */
+export function fits(wish: RoomWish, facts: RoomFacts & Surplus): boolean {
+  return neededBytesOf(wish, facts) <= roomOf(facts)[wish.use];
+}
+
+/**
+ * Returns how much of a wish is about to be written, and so must be free at once. The nodes get
+ * the rest piece by piece, and each makes room as the pieces arrive.
+ */
+export function dueBytesOf({ use, bytes }: RoomWish): number {
+  return use === 'local' || use === 'changes' ? bytes : Math.min(bytes, PIECE_BYTES);
 }
 
 /** Returns where the next transaction must put its bytes, so that they fit. */

@@ -10,6 +10,15 @@ export const VOLUME_PROBLEMS = {
     follows: { anywhere: ['disk-full', 'space-low'], isTold: true },
     isOfCluster: true,
   },
+  'volume-refused-write': {
+    level: 'warning',
+    check: 'volume',
+    title: 'A volume lacks disk space, and refuses writes that need it',
+    remedy: 'Delete files, or enlarge the disks',
+    ends: { by: 'quiet', afterMs: 3_600_000, whyNoLoss: 'The program has got an error' },
+    page: 'volume-space.md',
+    follows: { anywhere: ['volume-full'] },
+  },
   'volume-near-limit': {
     level: 'warning',
     check: 'volume',
