@@ -336,7 +336,9 @@ export class Spares {
     const { disk, directory, segmentBytes, startingBytes } = this.#options;
     const grownBytes = roundUp(GROWTH_SHARE * this.#filledBytes, STARTING_SEGMENT_BYTES);
     const bytes = Math.max(startingBytes, grownBytes);
-    return bytes >= segmentBytes || disk.freeBytes(directory) < AMPLE_BYTES ? segmentBytes : bytes;
+    return bytes >= segmentBytes || accountOf(disk).freeBytes(directory) < AMPLE_BYTES
+      ? segmentBytes
+      : bytes;
   }
 
   #plan(seq: number, bytes: number, createdAt: number): SegmentPlan {
