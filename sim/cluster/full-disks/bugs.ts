@@ -13,7 +13,7 @@ export const FULL_DISK_BUGS: Readonly<Record<string, Bug>> = {
     'if (!this.#isLackOfRoom(error)) throw error;',
     'throw error;',
   ]),
-  'full-disks: a journal without room stops the node': bugOf('all-sql', [
+  'full-disks: a journal without room stops the node': bugOf('behind-sql', [
     'replication/journal/journal.ts',
     'error instanceof NoSegment && !this.#closing',
     'false',
