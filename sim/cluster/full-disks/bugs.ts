@@ -13,6 +13,11 @@ export const FULL_DISK_BUGS: Readonly<Record<string, Bug>> = {
     'if (!this.#isLackOfRoom(error)) throw error;',
     'throw error;',
   ]),
+  'full-disks: a journal without room stops the node': bugOf('behind-sql', [
+    'replication/journal/journal.ts',
+    'error instanceof NoSegment && !this.#closing',
+    'false',
+  ]),
   'full-disks: a transaction commits without its dropped pages': bugOf('unapplied-witness', [
     MACHINE,
     'if (this.#pageRoom?.isSkipping === true) return null;',

@@ -31,13 +31,20 @@ export const FULL_DISK_STORIES: readonly Story[] = [
   { ...storyOf('full-disks/heavy-witness', HEAVY, fillAtRandom, WITNESSED), weight: 5 },
   ...ROUTES.flatMap((route) => [
     storyOf(`full-disks/tight-${route}`, HEAVY, (scene) => outgrowFollower(scene, route)),
+    storyOf(`full-disks/behind-${route}`, HEAVY, (scene) => leaveFollowerBehind(scene, route)),
     ...(['leader', 'all'] as const).map((from) =>
       storyOf(`full-disks/${from}-${route}`, EXACT, (scene) =>
         takeRoomMidway(scene, { route, from }),
       ),
     ),
   ]),
-  storyOf('full-disks/behind-volume', HEAVY, (scene) => leaveFollowerBehind(scene, 'volume')),
+  storyOf(
+    'full-disks/behind-witness',
+    HEAVY,
+    (scene) => leaveFollowerBehind(scene, 'sql'),
+    WITNESSED,
+  ),
+  storyOf('full-disks/unapplied', EXACT, (scene) => leaveFollowerBehind(scene, 'volume')),
   storyOf(
     'full-disks/unapplied-witness',
     EXACT,
