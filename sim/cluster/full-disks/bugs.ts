@@ -25,13 +25,13 @@ export const FULL_DISK_BUGS: Readonly<Record<string, Bug>> = {
   ]),
   'full-disks: a log that cannot be applied counts as a copy': bugOf('unapplied-witness', [
     'cluster/redundancy/own-facts.ts',
-    'if (replica.room.isNoCopy) return',
-    'if (replica.room.isNoCopy) return stored;\n  if (false) return',
+    'isBehind ? { ...stored, hasGivenUp: true } : stored',
+    'stored',
   ]),
   'full-disks: a node does not say that it stays behind': bugOf('unapplied-witness', [
-    WAIT,
-    'this.#report();',
-    '',
+    'cluster/control/shortages.ts',
+    'behind.length === 0 && !staysBehind(node, null)',
+    'true',
   ]),
   'full-disks: a node does not notice that it has room again': bugOf('unapplied-witness', [
     ROOM,

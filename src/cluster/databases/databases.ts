@@ -23,6 +23,7 @@ import { diskUseOf } from '../control/disk-use.ts';
 import { checkpointEarly } from '../control/early-checkpoints.ts';
 import { isOnAllNodes } from '../control/first-copies.ts';
 import { keepUpMemory } from '../control/memory-upkeep.ts';
+import { reportShortages } from '../control/shortages.ts';
 import type { DatabaseNode } from '../local/database-node.ts';
 import { logCopiesOf, logsOf, type NodeLogs } from '../local/node-logs.ts';
 import type {
@@ -184,6 +185,7 @@ export class NodeDatabases implements DatabaseRegistry {
     }
     publishReadings(member);
     checkpointEarly(member);
+    reportShortages(member);
     keepUpMemory(member);
     member.agent.start(catalog);
     return member;

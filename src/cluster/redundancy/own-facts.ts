@@ -14,6 +14,7 @@ import { EMPTY_CONFIG } from '../../replication/raft/config-codec.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
 import type { Parts } from '../control/parts.ts';
+import { staysBehind } from '../control/shortages.ts';
 import { type CopyFacts, sharedVoters, voterSetsOf } from './facts.ts';
 import type { FactsCursor, FactsPage } from './messages.ts';
 
@@ -86,7 +87,7 @@ export class OwnFacts {
     }
     const all = this.#storedGroups();
     for (const [group, hosted] of all) {
-      const stored = usableCopyOf(hosted, this.#parts.node.opened.handoff ?? null);
+      const stored = usableCopyOf(this.#parts.node, hosted);
       const damage = damaged.get(group) ?? 0;
       const before = this.#rows.get(group)?.copy ?? null;
       const isResting = hosted.open === null && before?.isLeading === false;
@@ -122,13 +123,12 @@ export class OwnFacts {
 
 type LogFacts = Pick<CopyFacts, 'commitTerm' | 'isLeading' | 'voters'>;
 
-/** A node without room takes no further writes, and a log that it cannot apply is no copy. */
-function usableCopyOf(...given: Parameters<typeof storedCopyOf>): StoredCopy {
-  const stored = storedCopyOf(...given);
-  const replica = given[0].open?.group.replica;
-  if (replica === undefined || replica.isWitness) return stored;
-  if (replica.room.isNoCopy) return { ...stored, hasState: false, hasGivenUp: true };
-  return replica.room.isShort ? { ...stored, hasGivenUp: true } : stored;
+/** On a witness, `hasGivenUp` says what its handoff has dropped. */
+function usableCopyOf(node: Parts['node'], hosted: LoggedGroup): StoredCopy {
+  const { handoff = null } = node.opened;
+  const stored = storedCopyOf(hosted, handoff);
+  const isBehind = handoff === null && staysBehind(node, hosted.open?.group.replica ?? null);
+  return isBehind ? { ...stored, hasGivenUp: true } : stored;
 }
 
 function ofGroup({ open, log }: LoggedGroup, commit: Index): LogFacts {

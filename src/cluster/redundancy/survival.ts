@@ -7,6 +7,7 @@
  * - A member that does not answer has what it last reported, and what the protocol proves: an
  *   acknowledged entry is on a majority, and the witness keeps what a voter lacks or says so.
  * - A member that has come back empty, or has long been silent, has no copy and no vote.
+ * - A node that stays behind for lack of room is no copy, because it could not go on alone.
  * - Only voters count. No acknowledgement waits for any other node.
  */
 
@@ -65,7 +66,7 @@ export function survivalOf(
   const intact = expected.filter(({ copy }) => (copy?.damage ?? 0) === 0);
   // If each copy is damaged, the losses still say what the rest of the data would survive.
   const isDamaged = !keepsData(view, intact) && keepsData(view, expected);
-  const trusted = isDamaged ? expected : intact;
+  const trusted = (isDamaged ? expected : intact).filter(hasRoom);
   const tolerates = toleranceOf(view);
   const losses = lossesOf(view, trusted, Math.max(1, tolerates));
   const state = stateOf(view, losses, isDamaged);
@@ -74,7 +75,7 @@ export function survivalOf(
     placement: group.placement,
     nodes: idsOf(holders),
     tolerates,
-    copies: copiesAmong(view, intact).map(idsOf),
+    copies: copiesAmong(view, intact.filter(hasRoom)).map(idsOf),
     losses,
     causes: state === 'healthy' ? [] : holders.flatMap((one) => causesOf(view, one)),
   };
@@ -161,9 +162,12 @@ function interruptionOf(view: GroupView, left: readonly Holder[]): NodeLoss['eff
   return canServe(view, left.filter(isWorking)) ? null : 'outage';
 }
 
+function isWorking(holder: Holder): boolean {
+  return holder.state !== 'silent' && holder.state !== 'sick' && hasRoom(holder);
+}
+
 /** Whether a node would take the next write. A witness does so even after it has given up. */
-function isWorking({ state, copy, isWitness }: Holder): boolean {
-  if (state === 'silent' || state === 'sick') return false;
+function hasRoom({ copy, isWitness }: Holder): boolean {
   return isWitness || copy?.hasGivenUp !== true;
 }
 

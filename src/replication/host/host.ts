@@ -115,7 +115,10 @@ export class Host {
     const { clock, logger, entryBlobs } = ports;
     const onComplete = (replica: Replica, append: CoreMessage): void =>
       this.#deliver(replica, append);
-    const onNoRoom = (group: GroupId): void => ports.stateGuard?.().onNoRoom(group);
+    const onNoRoom = (group: GroupId): void => {
+      this.#replicas.get(group)?.room.onRefusal();
+      ports.stateGuard?.().onNoRoom(group);
+    };
     this.#held = entryBlobs
       ? new HeldAppends({ clock, logger, entryBlobs, deliver: onComplete, onNoRoom })
       : null;
@@ -154,7 +157,8 @@ export class Host {
     const replica = this.#replicas.get(group);
     if (replica === undefined) return;
     // The leader repeats an append that gets no reply.
-    if (message.kind === 'append' && this.#stateGuard?.().holdsBack(group) === true) return;
+    if (message.kind === 'append' && this.#stateGuard?.().holdsBack(group) === true)
+      return replica.room.onRefusal();
     if (message.kind === 'append' && this.#held !== null) this.#held.take(replica, message);
     else this.#deliver(replica, message);
   }

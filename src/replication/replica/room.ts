@@ -10,8 +10,11 @@ import type { Applier } from './applier.ts';
 import type { CoreMessage } from './core.ts';
 import type { ReplicaOptions, ReplicaPort } from './options.ts';
 
+/** A leader repeats what was refused within this time, so a longer silence ends the shortage. */
+const REFUSAL_MS = 15_000;
+
 /** The parts of a replica that `ReplicaRoom` uses. */
-export interface ReplicaRoomParts extends Pick<ReplicaOptions, 'core' | 'machine'> {
+export interface ReplicaRoomParts extends Pick<ReplicaOptions, 'core' | 'machine' | 'clock'> {
   readonly port: Pick<ReplicaPort, 'admitsToLog' | 'schedule'>;
   readonly applier: Applier;
   /** Whether the state is intact, and no snapshot is about to replace it. */
@@ -32,6 +35,8 @@ export class ReplicaRoom {
   /** The size of the append that the journal has refused. */
   #refused: { readonly bytes: number } | null = null;
   #hasGivenUp = false;
+  /** The last call of `onRefusal`, with the end of the log at that time. */
+  #refusal: { readonly last: Index; readonly at: number } | null = null;
 
   constructor(parts: ReplicaRoomParts) {
     this.#parts = parts;
@@ -42,10 +47,19 @@ export class ReplicaRoom {
     return this.#refused !== null || this.cannotApply;
   }
 
-  /** Whether the log is no copy, because the replica cannot apply it or has given up its end. */
-  get isNoCopy(): boolean {
-    this.#hasGivenUp &&= this.#parts.core.status().recovering;
-    return this.cannotApply || this.#hasGivenUp;
+  /** Whether any lack of room keeps the replica from being a copy. */
+  get isBehind(): boolean {
+    const { core, clock } = this.#parts;
+    const refusal = this.#refusal;
+    const isRefusing = refusal?.last === core.last && clock.now() < refusal.at + REFUSAL_MS;
+    this.#hasGivenUp &&= core.status().recovering;
+    return this.isShort || isRefusing || this.#hasGivenUp;
+  }
+
+  /** Call it when blobs, a snapshot or entries were refused for the room of something else. */
+  onRefusal(): void {
+    const { core, clock } = this.#parts;
+    this.#refusal = { last: core.last, at: clock.now() };
   }
 
   /** Whether the state machine waits for room. */

@@ -118,7 +118,7 @@ export class Group {
   }
 
   #waitForRoom(
-    { ports, options, machine }: Pick<ReplicaParts, 'ports' | 'options' | 'machine'>,
+    { ports, options }: Pick<ReplicaParts, 'ports' | 'options'>,
     events: GroupEvents,
   ): void {
     if (this.#roomWait?.isOver === false || this.replica.isClosed) return;
@@ -126,7 +126,6 @@ export class Group {
       ...ports,
       self: options.id,
       replica: this.replica,
-      machine,
       askForCopy: (index) => this.#snapshots.askForCopy(index),
       fatal: (error) => events.fatal(error),
     });

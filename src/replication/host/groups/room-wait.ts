@@ -11,12 +11,10 @@
 import { NO_BYTES } from '../../../base/pure/bytes.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import type { NodeId } from '../../../base/pure/ids.ts';
-import { problemsOf } from '../../../base/pure/problems/list.ts';
 import { Scope } from '../../../base/system/scope.ts';
 import { isWitnessIn } from '../../raft/config.ts';
 import type { Index } from '../../raft/entry.ts';
 import { hasQuorum } from '../../raft/quorum.ts';
-import type { Machine } from '../../replica/machine.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { TOPIC } from '../../replica/topics.ts';
 import type { NodePorts } from '../node-ports.ts';
@@ -33,8 +31,6 @@ const ASK_MS = 2000;
 /** The journal's files take a moment to leave the disk, so this has time for three requests. */
 const SNAPSHOT_FIRST_MS = 5000;
 
-const MEBIBYTE = 1_048_576;
-
 /** What a `RoomWait` uses. */
 export interface RoomWaitParts extends Pick<
   NodePorts,
@@ -42,7 +38,6 @@ export interface RoomWaitParts extends Pick<
 > {
   readonly self: NodeId;
   readonly replica: Replica;
-  readonly machine: Pick<Machine, 'room'>;
   /** Asks the leader for a snapshot that has at least the entry `index`. */
   readonly askForCopy: (index: Index) => void;
   readonly fatal: (error: Error) => void;
@@ -64,7 +59,6 @@ export class RoomWait {
     this.#parts = parts;
     this.#scope = new Scope(parts);
     this.#beganAt = parts.clock.now();
-    this.#scope.onStop(() => problemsOf(parts.logger).replace(this, []));
     this.#scope.every(LOOK_MS, () => this.#look());
   }
 
@@ -87,7 +81,6 @@ export class RoomWait {
     if (!replica.room.isShort) return this.close();
     stateGuard?.().onNoRoom(replica.group);
     if (now - this.#beganAt < PATIENCE_MS) return;
-    this.#report();
     // The journal deletes its files only in order, and older ones precede those that were freed.
     if (this.#hasGivenUp) journal.shrink?.();
     else this.#giveUpIfSafe();
@@ -133,14 +126,5 @@ export class RoomWait {
     this.#hasGivenUp = true;
     this.#askAt = 0;
     this.#retryAt = this.#parts.clock.now() + SNAPSHOT_FIRST_MS;
-  }
-
-  #report(): void {
-    const { logger, machine, replica } = this.#parts;
-    const { group } = replica;
-    const mebibytes = Math.ceil((machine.room?.lackingBytes ?? 0) / MEBIBYTE);
-    const lack = mebibytes > 0 ? `lacks ${mebibytes} MiB` : 'has no room';
-    const message = `This node stays behind, because its disk ${lack} for the newest writes`;
-    problemsOf(logger).raise({ kind: 'behind-for-room', message, fields: { group } }, this);
   }
 }

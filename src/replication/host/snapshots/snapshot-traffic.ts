@@ -290,7 +290,10 @@ export class SnapshotTraffic {
           return entryBlobs.fetchForSnapshot(this.#group, path);
         },
         keepOldState: () => this.#stateGuard?.().beforeSnapshot(this.#group) ?? null,
-        onNoRoom: () => this.#stateGuard?.().onNoRoom(this.#group),
+        onNoRoom: () => {
+          this.#replica.room.onRefusal();
+          this.#stateGuard?.().onNoRoom(this.#group);
+        },
         discard: () => this.#prune(Infinity),
         install: (mark, path, done) => {
           this.#install(mark, path, done);
