@@ -124,6 +124,7 @@ export interface OpenDatabaseOptions {
   readonly admitChange?: DatabaseMachineOptions['admitChange'];
   readonly refusalOfBlobs?: DatabaseMachineOptions['refusalOfBlobs'];
   readonly refusalOfSize?: DatabaseMachineOptions['refusalOfSize'];
+  readonly isAlone?: DatabaseMachineOptions['isAlone'];
   readonly handOverChanges?: DatabaseMachineOptions['handOverChanges'];
   readonly onSnapshot?: DatabaseMachineOptions['onSnapshot'];
   readonly onDamagedPage?: DatabaseMachineOptions['onDamagedPage'];
@@ -194,6 +195,7 @@ function machineOn(main: MainFile, options: OpenDatabaseOptions): DatabaseMachin
     admitChange: options.admitChange,
     refusalOfBlobs: options.refusalOfBlobs,
     refusalOfSize: options.refusalOfSize,
+    isAlone: options.isAlone,
     handOverChanges: options.handOverChanges,
     onSnapshot: options.onSnapshot,
     onDamagedPage: options.onDamagedPage,

@@ -167,7 +167,8 @@ function expectNoProblem(lags: LagScene): Promise<void> {
 
 function hasProblem({ scene, laggard }: LagScene, kind: string): boolean {
   const problems = problemsOf(scene.partsOf(laggard).logger).current();
-  return problems.some((one) => one.kind === kind);
+  // The pin's reports name their volume or database, unlike that of the log.
+  return problems.some((one) => one.kind === kind && one.subject !== '');
 }
 
 async function expectCommits(lags: LagScene, work: () => Promise<void>): Promise<void> {

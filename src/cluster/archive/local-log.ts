@@ -1,5 +1,6 @@
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { Parts } from '../control/parts.ts';
+import { staysBehind } from '../control/shortages.ts';
 import type { LocalLog } from './backlog.ts';
 
 /** Returns what this node can tell about a group without waking it. */
@@ -16,6 +17,7 @@ export function localLogOf({ node, agent }: Parts, group: GroupId): LocalLog {
   const machine = machines.get(group);
   if (machine === undefined || machine.recorder === null || replica.isOutside)
     return { kind: 'absent' };
-  const isInTouch = replica.leadership.leader !== null && !replica.damaged;
+  const isFollowing = replica.leadership.leader !== null && !replica.damaged;
+  const isInTouch = isFollowing && !staysBehind(node, replica);
   return { kind: 'awake', last: machine.recorder.last, applied: machine.applied, isInTouch };
 }

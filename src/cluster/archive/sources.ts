@@ -20,6 +20,7 @@ import { holdersFirst, mayHave } from '../catalog/placement/placement.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
 import { Peers, refuseIfSick } from '../control/peers.ts';
+import { staysBehind } from '../control/shortages.ts';
 import { checkpoint, rebuildIn, withSource } from '../history/local-history.ts';
 import { writeBlobList } from './blobs/base-blobs.ts';
 import type { Base, End } from './manifest.ts';
@@ -186,6 +187,10 @@ export class Sources {
     const { incarnation } = this.#parts.node;
     if (placement !== null && ![...mayHave(placement), ...placement.former].includes(incarnation))
       throw notCurrent();
+    const { node } = this.#parts;
+    const replica = node.host.groups.replica(record.id);
+    // Such a node would wait in vain to catch up. As the leader, it is the only source.
+    if (replica?.isLeader === false && staysBehind(node, replica)) throw notCurrent();
     if (question.kind === 'base') {
       return encodeText(JSON.stringify(await this.#upload(record, question.at)));
     }

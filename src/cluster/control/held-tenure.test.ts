@@ -23,7 +23,7 @@ const catalogWith = (tenure, node) => ({
 function claiming({ electionTimeoutMs = 1000, ...options } = {}) {
   const clock = new ManualClock();
   const scope = new Scope({ clock, logger: { error: (text) => assert.fail(text) } });
-  const facts = { leader: 'b', hangs: false };
+  const facts = { leader: 'b', hangs: false, isShort: false };
   const watch = { claimed: new Set() };
   const isClaimed = () => watch.claimed.has('shop');
   const requests = [];
@@ -32,7 +32,18 @@ function claiming({ electionTimeoutMs = 1000, ...options } = {}) {
     new Promise((resolve, reject) => void list.push({ ...fields, resolve, reject }));
   const table = { change: (changes) => pend(requests, { changes, wasClaimed: isClaimed() }) };
   const agent = { catalog: catalogWith(3, null), until: (holds) => pend(waits, { holds }) };
-  const node = { id: 'a', electionTimeoutMs, writeBarrier: { refusal: () => null } };
+  const room = {
+    get isShort() {
+      return facts.isShort;
+    },
+  };
+  const node = {
+    id: 'a',
+    electionTimeoutMs,
+    writeBarrier: { refusal: () => null },
+    host: { requests: { replica: { room } }, config: { members: ['a', 'b', 'c'] } },
+    opened: { storage: { journal: { isStarved: false } } },
+  };
   const held = new HeldTenure(
     { agent, catalog: { leader: () => facts.leader }, clock, node, scope, table, watch },
     {
@@ -96,6 +107,13 @@ test('check() can count a hanging disk as time without a majority', async () => 
   assert.equal(checkAfter(0, { leader: null }), null);
   assert.equal(checkAfter(499, { leader: 'b', hangs: true }), null);
   assert.equal(checkAfter(1), 'the disk of its node hangs');
+});
+
+test('check() counts a catalog that stays behind for room as time without a majority', async () => {
+  const { checkAfter } = await holding();
+  assert.equal(checkAfter(0, { isShort: true }), null);
+  assert.equal(checkAfter(499), null);
+  assert.equal(checkAfter(1), 'its node has lost the majority');
 });
 
 test('check() can resign as soon as the disk hangs', async () => {

@@ -38,13 +38,14 @@ export function answerRoom(node: Pick<OpenedNode, 'calls' | 'disk' | 'storage'>)
   });
 }
 
-/** Returns what the database of `group` asks before it executes a write. */
+/** Returns what the database of `group` asks of its node about room. */
 export function roomChecksOf(
   node: OpenedNode,
   group: GroupId,
-): Pick<DatabaseMachineOptions, 'reserve' | 'refusalOfSize'> {
+): Pick<DatabaseMachineOptions, 'reserve' | 'refusalOfSize' | 'isAlone'> {
   return {
     reserve: () => reserveOf(node),
+    isAlone: () => node.host.config.members.length === 1,
     refusalOfSize: (bytes) => refusalOfVoters(node, { group, bytes }),
   };
 }

@@ -81,7 +81,8 @@ export class OwnFacts {
     }
     const damaged = this.damage();
     if (clusterReplica !== undefined) {
-      const stored = copyOfCatalog(clusterReplica);
+      const hasGivenUp = staysBehind(this.#parts.node, clusterReplica);
+      const stored = { ...copyOfCatalog(clusterReplica), hasGivenUp };
       const damage = damaged.get(CLUSTER_GROUP) ?? 0;
       this.#note(CLUSTER_GROUP, { ...stored, ...ofReplica(clusterReplica, stored.commit), damage });
     }

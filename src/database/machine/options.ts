@@ -41,6 +41,8 @@ export interface DatabaseMachineOptions {
   readonly roomBytes?: () => number;
   /** The account of a serving node. Default: a full disk is fatal while entries are applied. */
   readonly account?: DiskAccount | undefined;
+  /** Whether the node is the only member of its cluster. Default: it is not. */
+  readonly isAlone?: (() => boolean) | undefined;
   /** Default: the disk is never full. */
   readonly reserve?: FullDiskParts['reserve'] | undefined;
   readonly makeLongWork: (versions: PageVersions) => LongWork;

@@ -98,3 +98,15 @@ test('restore() repeats an installation for which the disk had no room', () => {
   assert.deepEqual([applied, node.machine.room?.isWaiting], [group.log.length, false]);
   assert.equal(node.value(COUNT), 1);
 });
+
+test('follow() forgets the size of a large transaction that was never committed', () => {
+  const group = madeGroup(2, { mayStayBehind: true });
+  const old = group.leader;
+  const kept = group.log.length;
+  group.write([LARGE]);
+  group.elect(group.node(1), kept);
+  old.disk.capacityBytes = 0;
+  group.write(['INSERT INTO t (b) VALUES (1)']);
+  group.commit();
+  assert.equal(old.value(COUNT), 1);
+});

@@ -159,11 +159,13 @@ export class LocalGroups {
       return storedLog(log !== null && isOutline(log.entries) ? null : log);
     }
     if (hosted.open === null) return storedLog(hosted.log);
-    const { core } = hosted.open.group.replica;
+    const { core, room } = hosted.open.group.replica;
     const { first, last, commit, durable } = core.status();
+    // A node without room may give up what it has not applied, so no proof may rely on that.
+    const kept = room.unfinished?.after ?? last;
     const entryAt = (index: Index): Entry | undefined =>
       first <= index && index <= last ? core.entries(index - 1, index)[0] : undefined;
-    return { start: first - 1, last, certain: Math.min(commit, durable), entryAt };
+    return { start: first - 1, last, certain: Math.min(commit, durable, kept), entryAt };
   }
 }
 

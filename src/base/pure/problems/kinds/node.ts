@@ -21,7 +21,7 @@ export const NODE_PROBLEMS = {
   'behind-for-room': {
     level: 'warning',
     check: 'space',
-    title: 'This node stays behind, because its disk has no room for the old and the new state',
+    title: 'This node stays behind, because its disk has no room for the newer state',
     remedy: 'Free disk space on this node, or give it a larger disk',
     ends: { by: 'cause', when: 'the node has room, or has caught up' },
     page: 'recovery.md',
