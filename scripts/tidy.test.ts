@@ -26,6 +26,7 @@ const FAULTS: Readonly<Record<string, Record<string, string>>> = {
     'src/process/a.ts': 'setTimeout(a);',
   },
   sizes: { 'sim/a.ts': 'a;\n'.repeat(501) },
+  space: { 'src/cli/main.ts': 'disk.freeBytes(a);' },
   stdio: {
     'src/cli/main.ts': "import './a.ts';",
     'src/cli/a.ts': 'console.log(a);',

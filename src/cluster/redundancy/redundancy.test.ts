@@ -51,7 +51,8 @@ class SleepingCluster {
       });
       return () => {};
     };
-    const storage = { groups: [COUNT], restored: () => sleepingAt(9).log };
+    const journal = { isStarved: false };
+    const storage = { groups: [COUNT], restored: () => sleepingAt(9).log, journal };
     const opened = { calls: { handle, call }, storage, disks: { problem: null } };
     const host = { groups, config: CONFIG, requests: {}, identity: { absent: { look: () => [] } } };
     const node = { id, incarnation: id, members: MEMBERS, electionTimeoutMs: 1000, opened, host };
