@@ -2,11 +2,11 @@ import fs from 'node:fs';
 import { promisify } from 'node:util';
 
 import { messageOf, QuorliteError } from '../pure/errors.ts';
-import { isError } from '../pure/realms.ts';
 import { checkMemory } from '../system/memory-watch.ts';
 import { Serial } from '../system/serial.ts';
 import { SYSTEM_CLOCK } from '../system/system.ts';
 import type { Disk, DiskFile, SyncDone } from './disk.ts';
+import { isOutOfRoom } from './out-of-room.ts';
 import { syncDirectory, syncDirectorySoon } from './sync-directory.ts';
 
 /** Files of at least this size are deleted in steps, to avoid stalling other disk operations. */
@@ -202,8 +202,7 @@ function attempt<T>(what: string, work: () => T): T {
 }
 
 function failure(attempted: string, cause: unknown): QuorliteError {
-  const code = isError(cause) && 'code' in cause ? cause.code : null;
-  if (code === 'ENOSPC' || code === 'EDQUOT') {
+  if (isOutOfRoom(cause)) {
     return new QuorliteError('disk-full', `Cannot ${attempted}: no space is left`, { cause });
   }
   return new QuorliteError('disk', `Cannot ${attempted}: ${messageOf(cause)}`, { cause });

@@ -2,8 +2,8 @@
 import { randomUUID } from 'node:crypto';
 import fs from 'node:fs';
 
+import { isOutOfRoom } from '../../base/disk/out-of-room.ts';
 import { QuorliteError, messageOf } from '../../base/pure/errors.ts';
-import { isError } from '../../base/pure/realms.ts';
 
 /** After this many adjacent reads, the file's writer reads `AHEAD_BYTES` at a time. */
 const ADJACENT_READS = 4;
@@ -115,7 +115,7 @@ export class SpillFile {
     try {
       return act();
     } catch (error) {
-      const isFull = isError(error) && 'code' in error && error.code === 'ENOSPC';
+      const isFull = isOutOfRoom(error);
       const message = `Cannot ${what} the temporary file ${this.#path}: ${messageOf(error)}`;
       throw new QuorliteError(isFull ? 'disk-full' : 'disk', message, { cause: error });
     }
