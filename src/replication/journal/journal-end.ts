@@ -1,18 +1,12 @@
-import { hasCode, messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { hasCode } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { writeCheckpoint, writeDurableMark } from './encode.ts';
 import { FrameWriter } from './frame-writer.ts';
 import type { FrameSource, Ledger } from './ledger.ts';
+import { NoRoom } from './no-room.ts';
 import type { CommitHint } from './record.ts';
 import { type OpenSegment, SEGMENT_HEADER_BYTES } from './segment.ts';
 import type { Spares } from './spares.ts';
-
-/** The disk has no room for the next segment. Nothing was written, so the write can be repeated. */
-export class NoSegment extends QuorliteError {
-  constructor(cause: unknown) {
-    super('disk-full', messageOf(cause), { cause });
-  }
-}
 
 /** The end of the journal: the segment that receives frames, and how much of it is durable. */
 export class JournalEnd {
@@ -95,7 +89,7 @@ export class JournalEnd {
     return this.#tail + writer.finishedBytes > this.#active.bytes;
   }
 
-  /** Writes the frames of `writer`. Returns whether a segment has begun. @throws {NoSegment} */
+  /** Writes the frames of `writer`. Returns whether a segment has begun. @throws {NoRoom} */
   write(writer: FrameWriter): boolean {
     const rolls = this.#tail + writer.finishedBytes > this.#active.bytes;
     if (rolls) this.#roll(writer.finishedBytes);
@@ -198,7 +192,7 @@ export class JournalEnd {
     } catch (error) {
       if (!hasCode(error, 'disk-full')) throw error;
       this.#ownWriter.reset();
-      throw new NoSegment(error);
+      throw new NoRoom(error);
     }
   }
 }

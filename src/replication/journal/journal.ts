@@ -20,11 +20,13 @@ import type { Index } from '../raft/entry.ts';
 import type { LogMemory } from '../raft/log-memory.ts';
 import type { RecoveredGroup } from './conclude.ts';
 import { writeChange, writeFrames } from './encode.ts';
+import { emptyFlush, type Flush } from './flush.ts';
 import { FrameWriter } from './frame-writer.ts';
-import { type JournalEnd, NoSegment } from './journal-end.ts';
+import type { JournalEnd } from './journal-end.ts';
 import type { JournalOptions, JournalStatus } from './journal-options.ts';
 import type { Change, Ledger } from './ledger.ts';
 import type { MetaFile } from './meta.ts';
+import { NoRoom } from './no-room.ts';
 import { type OpenedJournal, openJournal } from './open-journal.ts';
 import { JournalRenewal } from './renewal.ts';
 import type { RecoveryReport } from './report.ts';
@@ -41,18 +43,11 @@ const MANY_ENTRIES = 64;
 /** Idle time after which the journal writes a frame that marks all earlier frames as durable. */
 const IDLE_MS = 20;
 
-/** A batch that has found no room for a new segment is tried again after this long. */
+/** A batch that has found no room is tried again after this long. */
 const FULL_RETRY_MS = 1000;
 
 export { JOURNAL_DEFAULTS } from './journal-options.ts';
 export type { JournalOptions, JournalStatus } from './journal-options.ts';
-
-/** A batch of changes made durable by one sync. */
-interface Flush {
-  readonly changes: Change[];
-  readonly dones: (() => void)[];
-  entries: number;
-}
 
 /** A write's callback may append and flush. The fatal-error callback must not use the journal. */
 export class Journal {
@@ -76,7 +71,7 @@ export class Journal {
 
   #identity: Identity;
 
-  #pending: Flush = { changes: [], dones: [], entries: 0 };
+  #pending: Flush = emptyFlush();
   #state: 'open' | 'failed' | 'closed' = 'open';
   /** True while a sync is in progress or `done` callbacks are running. */
   #busy = false;
@@ -151,7 +146,7 @@ export class Journal {
 
   /** Whether a batch waits for disk space. The journal acknowledges nothing meanwhile. */
   get isStarved(): boolean {
-    return this.#spares.isStarved;
+    return this.#spares.isStarved || this.#meta.isStarved;
   }
 
   /** Whether `bytes` of entries fit; see `JournalEnd.hasRoomFor`. */
@@ -247,7 +242,7 @@ export class Journal {
     this.#idleTimer?.cancel();
     this.#idleTimer = null;
     if (this.#state === 'open') this.#state = 'closed';
-    this.#pending = { changes: [], dones: [], entries: 0 };
+    this.#pending = emptyFlush();
     this.#spares.stop();
     this.#retirement.stop();
     this.#end.active.file.close();
@@ -289,10 +284,10 @@ export class Journal {
     if (blocksInRoll && !this.#policy.isInline(flush.entries)) {
       // Sync the old segment in the background first. A slow disk must not stop the heartbeats.
       this.#flushWanted = true;
-      this.#syncSoon({ changes: [], dones: [], entries: 0 });
+      this.#syncSoon(emptyFlush());
       return false;
     }
-    this.#pending = { changes: [], dones: [], entries: 0 };
+    this.#pending = emptyFlush();
     if (this.#writer.frames === 0) {
       // The batch only updates commit indexes, which need not be durable, so skip the disk.
       this.#applyChanges(flush);
@@ -300,6 +295,7 @@ export class Journal {
       return true;
     }
     try {
+      this.#meta.makeRoomFor(flush.changes);
       if (this.#end.write(this.#writer)) this.#onNewSegment();
       if (!this.#policy.isInline(flush.entries) && !this.#closing) {
         this.#syncSoon(flush);
@@ -307,7 +303,7 @@ export class Journal {
       }
       this.#syncInline();
     } catch (error) {
-      if (error instanceof NoSegment && !this.#closing) return this.#waitForRoom(flush);
+      if (error instanceof NoRoom && !this.#closing) return this.#waitForRoom(flush);
       this.#fail(error);
       return true;
     }
@@ -491,7 +487,7 @@ export class Journal {
     if (this.#state !== 'open') return;
     this.#state = 'failed';
     this.#busy = false;
-    this.#pending = { changes: [], dones: [], entries: 0 };
+    this.#pending = emptyFlush();
     this.#spares.stop();
     this.#retirement.stop();
     this.#options.onFatal(QuorliteError.from(cause, 'disk'));

@@ -13,9 +13,11 @@ import { parentOf } from '../../base/disk/replace-file.ts';
  * term.
  */
 import { ByteReader, ByteWriter, equalBytes } from '../../base/pure/bytes.ts';
-import { QuorliteError } from '../../base/pure/errors.ts';
+import { hasCode, QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { HardState } from '../raft/entry.ts';
+import type { Change } from './ledger.ts';
+import { NoRoom } from './no-room.ts';
 import { RESTORE_OR_REJOIN } from './report.ts';
 import { checkIdentity, type Identity } from './segment.ts';
 
@@ -80,6 +82,7 @@ export class MetaFile {
   #head: Head;
   /** The room in a block for which the pages are encoded. */
   #room = 0;
+  #isStarved = false;
   /** The contents of the newest slot when the file was opened. */
   readonly meta: Meta;
   /** The number of slots that were found damaged when the file was opened. */
@@ -166,6 +169,31 @@ export class MetaFile {
     return new MetaFile(file, meta, damaged);
   }
 
+  /** Whether the last call of `makeRoomFor` has found no room. */
+  get isStarved(): boolean {
+    return this.#isStarved;
+  }
+
+  /**
+   * Enlarges the file for the groups that `changes` add. Call it before the journal has them,
+   * because each later start must save them too.
+   *
+   * @throws {NoRoom} if the disk is full
+   */
+  makeRoomFor(changes: readonly Change[]): void {
+    let added = 0;
+    for (const { kind, group } of changes)
+      if (kind === 'hard-state' && !this.#pageOf.has(group)) added++;
+    if (added === 0) return;
+    try {
+      this.#growTo(Math.ceil((this.#pageOf.size + added) / BLOCK_GROUPS_MIN));
+      this.#isStarved = false;
+    } catch (error) {
+      this.#isStarved = hasCode(error, 'disk-full');
+      throw this.#isStarved ? new NoRoom(error) : error;
+    }
+  }
+
   /** Sets what the next `save` says about a group. Null removes it. At first there are none. */
   set(group: GroupId, hardState: HardState | null): void {
     const page = this.#pageOf.get(group) ?? this.#pageWithRoom();
@@ -241,12 +269,16 @@ export class MetaFile {
       return (page.bodies ??= bodiesOf([...groups], room));
     });
     const blocks = blocksWith(head, bodies.length === 0 ? bodiesOf([], 0) : bodies);
-    // A block has room for any terms, so an election needs no space on a full disk.
-    const size = this.#file.size();
-    const missing = 2 * blocks.length * META_BLOCK_BYTES - size;
-    if (missing > 0) this.#file.write(new Uint8Array(missing), size);
+    this.#growTo(blocks.length);
     this.#head = head;
     writeBlocks(this.#file, head.version, blocks);
+  }
+
+  /** Gives each slot `blocks`. A block holds any terms, so an election needs no further space. */
+  #growTo(blocks: number): void {
+    const size = this.#file.size();
+    const missing = 2 * blocks * META_BLOCK_BYTES - size;
+    if (missing > 0) this.#file.write(new Uint8Array(missing), size);
   }
 }
 

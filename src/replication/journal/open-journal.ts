@@ -146,7 +146,7 @@ function startWriting(
   try {
     const active =
       resumed === null
-        ? spares.take(SEGMENT_HEADER_BYTES + writer.finishedBytes)
+        ? spares.takeAtStart(SEGMENT_HEADER_BYTES + writer.finishedBytes)
         : openSegment(disk, directory, resumed.segment);
     ledger.addSegment(active.seq, active.bytes);
     const end = new JournalEnd({

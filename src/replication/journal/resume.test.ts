@@ -91,6 +91,38 @@ test('Journal.open() on a full disk takes one spare to get past a torn write', (
   }
 });
 
+test('Journal.open() gets past a torn write without a spare, in less room than a segment', () => {
+  const disk = fullDisk();
+  for (let count = 0; count < 3; count++) {
+    const { journal } = start(disk);
+    disk.fault = ({ operation }) => (operation === 'write' ? { wroteBytes: 100 } : null);
+    journal.append(1, writeOf({ entries: entriesFrom(4, 1) }), () => assert.fail());
+    journal.flush();
+    disk.kill();
+  }
+  disk.capacityBytes += OPTIONS.segmentBytes / 4;
+  const found = start(disk).groups.get(1);
+  assert.deepEqual([found?.entries.length, found?.recovering], [3, null]);
+});
+
+test('append() waits while the meta file has no room for a new group, and a start succeeds', () => {
+  const disk = fullDisk();
+  const clock = new TestClock();
+  const { journal, fatal } = openTestJournal(disk, clock, OPTIONS);
+  let acknowledged = 1;
+  const add = (group: number): void => {
+    journal.append(group, writeOf({ hardState: { term: 1, vote: 'a' } }), () => acknowledged++);
+    journal.flush();
+  };
+  for (let group = 2; group <= 300; group++) add(group);
+  assert.deepEqual([fatal, acknowledged, journal.isStarved], [[], 256, true]);
+  const copy = disk.fork();
+  assert.equal(start(copy).groups.size, 256);
+  disk.capacityBytes += 8192;
+  clock.advance(1100);
+  assert.deepEqual([fatal, acknowledged, journal.isStarved], [[], 300, false]);
+});
+
 test('Journal.open() on a full disk makes the frames durable whose sync had failed', () => {
   const disk = fullDisk();
   const { journal } = start(disk);

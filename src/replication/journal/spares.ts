@@ -12,6 +12,7 @@ import {
   encodeSegmentHeader,
   type Identity,
   type OpenSegment,
+  SEGMENT_BYTES_UNIT,
   type SegmentPlan,
   segmentName,
   writeZeros,
@@ -28,6 +29,9 @@ export const SMALL_SEGMENT_BYTES = 1_048_576;
 
 /** The size otherwise, until the journal has filled a segment. Each start writes one. */
 export const STARTING_SEGMENT_BYTES = 4_194_304;
+
+/** A short segment has this much room for the elections after a start. */
+const SHORT_SEGMENT_ROOM_BYTES = 32_768;
 
 /** Afterwards, a new segment has this part of what the journal has filled since its start. */
 const GROWTH_SHARE = 1 / 8;
@@ -151,6 +155,21 @@ export class Spares {
       if (this.#isStarved) this.#setLow(true);
       throw error;
     }
+  }
+
+  /** Like `take`. If the disk has no room for a whole segment, a start takes a short one. */
+  takeAtStart(bytesMin: number): OpenSegment {
+    const { disk, clock } = this.#options;
+    try {
+      return this.take(bytesMin);
+    } catch (error) {
+      if (!hasCode(error, 'disk-full')) throw error;
+    }
+    const bytes = roundUp(bytesMin + SHORT_SEGMENT_ROOM_BYTES, SEGMENT_BYTES_UNIT);
+    const segment = createSegment(disk, this.#plan(this.#nextSeq, bytes, clock.calendar()));
+    this.#nextSeq++;
+    this.#isStarved = false;
+    return segment;
   }
 
   /** Whether the journal waits for a segment that `take` could not create. */
