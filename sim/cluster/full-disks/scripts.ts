@@ -3,6 +3,7 @@
 import { FREE_BYTES } from '../../../src/base/disk/free-space.ts';
 import { must } from '../../../src/base/pure/assert.ts';
 import type { Machine } from '../machine.ts';
+import { AMPLE_BYTES } from './disks.ts';
 import { ORDERS } from './orders.ts';
 import { BEHIND, type FullScene } from './scene.ts';
 
@@ -45,6 +46,23 @@ export async function leaveFollowerBehind(scene: FullScene, route: Route): Promi
   await scene.expectWrites(leader);
   disk.leave(scene.roomForCopy(LARGE_BYTES));
   await scene.expectCatchUp(small);
+  await scene.finish();
+}
+
+/** A follower has given up a commit, and then the leader dies. Room must be all that it needs. */
+export async function loseLeaderMeanwhile(scene: FullScene): Promise<void> {
+  const { leader, commit } = await prepare(scene, 'sql');
+  const small = followerOf(scene, leader);
+  const disk = scene.diskOf(small);
+  disk.leave(FREE_BYTES.temporary);
+  await expectCommit(scene, commit);
+  await expectBehind(scene, small);
+  leader.crash('kill');
+  small.crash('kill');
+  disk.leave(AMPLE_BYTES);
+  small.start();
+  await scene.expectWrites(small);
+  leader.start();
   await scene.finish();
 }
 

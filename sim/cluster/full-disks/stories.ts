@@ -10,6 +10,7 @@ import { fillAtRandom } from './random.ts';
 import { FullScene } from './scene.ts';
 import {
   leaveFollowerBehind,
+  loseLeaderMeanwhile,
   outgrowFollower,
   restartWithoutRoom,
   takeRoomMidway,
@@ -51,6 +52,7 @@ export const FULL_DISK_STORIES: readonly Story[] = [
     (scene) => leaveFollowerBehind(scene, 'sql'),
     WITNESSED,
   ),
+  storyOf('full-disks/lost-leader', HEAVY, loseLeaderMeanwhile),
   storyOf('full-disks/restart', EXACT, restartWithoutRoom),
 ];
 

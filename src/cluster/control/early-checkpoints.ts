@@ -5,12 +5,13 @@
 
 import { FREE_BYTES } from '../../base/disk/free-space.ts';
 import type { DatabaseMachine } from '../../database/machine/machine.ts';
+import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import type { Parts } from './parts.ts';
 
 const LOOK_MS = 500;
 const RETRY_MS = 3000;
 
-/** A database gets a checkpoint for this much of changed pages or of log. */
+/** A database gets a checkpoint for this much of changed pages, of freed ones, or of log. */
 const DUE_BYTES = 4_194_304;
 
 /** A journal below this part of `--keep-free` is not worth further checkpoints. */
@@ -39,7 +40,9 @@ export function checkpointEarly({ node, scope, clock }: Parts): void {
       const replica = node.host.groups.replica(group);
       if (replica === null || clock.now() < (retryAt.get(machine) ?? 0)) continue;
       const { unsavedBytes } = machine.fullDisk;
-      const isLarge = Math.max(unsavedBytes, replica.logBytes - trailingBytes) >= DUE_BYTES;
+      const freedBytes = machine.main.pageCount * PAGE_BYTES - machine.bytes;
+      const logBytes = replica.logBytes - trailingBytes;
+      const isLarge = Math.max(unsavedBytes, logBytes, freedBytes) >= DUE_BYTES;
       if (!isLarge && !(space.low && unsavedBytes > 0)) continue;
       const lackingBytes = machine.checkpointBytes + OVERHEAD_BYTES - space.freeBytes;
       if (lackingBytes <= 0) {
@@ -49,8 +52,8 @@ export function checkpointEarly({ node, scope, clock }: Parts): void {
           if (unsavedBytes > 0 && durable >= changedIndex) retryAt.delete(machine);
         });
       } else if (isLarge || node.blobs.ofFolder(group) !== null) {
-        // This checkpoint frees files of the journal, or the contents of deleted files.
-        storage.journal.lendSpare(lackingBytes);
+        // This checkpoint frees pages, files of the journal, or the contents of deleted files.
+        storage.journal.lendSpare({ neededBytes: lackingBytes, freedBytes });
       }
     }
   });

@@ -8,7 +8,7 @@ import type { Calls } from '../peer/calls.ts';
 import type { Transport } from '../peer/transport.ts';
 import type { Member } from '../raft/config.ts';
 import type { SnapshotMark, Write } from '../raft/effects.ts';
-import type { HardState, Index } from '../raft/entry.ts';
+import type { HardState, Index, Position } from '../raft/entry.ts';
 import type { LogMemory } from '../raft/log-memory.ts';
 import type { StoredEntries } from '../raft/stored-entries.ts';
 import type { PersistOptions } from '../replica/compaction.ts';
@@ -55,7 +55,7 @@ export interface NodeJournal {
   /** See `Journal` for these four. Without them, the journal always has room. */
   readonly segmentBytes?: number;
   admits?(bytes: number, keptShare: number): boolean;
-  giveUpAfter?(group: GroupId, index: Index): void;
+  giveUpAfter?(group: GroupId, index: Index, end: Position | null): void;
   shrink?(): void;
 }
 

@@ -2,6 +2,7 @@ import type { GroupId } from '../../base/pure/ids.ts';
 import type { SnapshotMark } from '../raft/effects.ts';
 import type { HardState, Index } from '../raft/entry.ts';
 import type { StoredEntries } from '../raft/stored-entries.ts';
+import { givenUpEndIn } from './given-up.ts';
 import type { Change } from './ledger.ts';
 import type { Meta } from './meta.ts';
 import type { GroupSummary } from './record.ts';
@@ -82,8 +83,7 @@ function concludeGroup(
   }
   const vote = concludeVote(recovered, input, entries);
   const last = start + entries.length;
-  const reason =
-    summary.recovering ??
+  const found =
     recovered.lossy ??
     recovered.replay.damaged.get(group) ??
     (missing === null ? null : `entry ${missing} is missing or damaged`) ??
@@ -91,6 +91,9 @@ function concludeGroup(
     (summary.commit > last
       ? `entry ${summary.commit} was committed, but the log ends at ${last}`
       : null);
+  // After new damage, the stored end of the entries that were given up may be out of date.
+  const isOutdated = found !== null && givenUpEndIn(summary.recovering) !== null;
+  const reason = isOutdated ? found : (summary.recovering ?? found);
   if (!sameState(vote.hardState, summary.hardState)) {
     repairs.push({ kind: 'hard-state', group, hardState: vote.hardState });
   }

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 
 import type { DiskCall, MemoryDisk } from '../../base/disk/memory-disk.ts';
 import type { Write } from '../raft/effects.ts';
+import { givenUpEndIn } from './given-up.ts';
 import {
   entriesFrom,
   IDENTITY,
@@ -396,14 +397,16 @@ test('giveUpAfter() frees the segments of those entries, and a restart knows of 
     clock.drain();
   }
   const before = journal.status().segments;
-  journal.giveUpAfter(1, 1);
+  journal.giveUpAfter(1, 1, { index: 20, term: 1 });
   journal.flush();
   clock.drain();
   assert(before > 3 && journal.status().segments <= 2);
   disk.crash(() => true);
   const found = openTestJournal(disk, new TestClock()).groups.get(1);
   assert.equal(found?.entries.length, 1);
-  assert.match(found?.recovering ?? '', /for lack of disk space/);
+  const reason = 'this node has given up its log up to entry 20 of term 1, for lack of disk space';
+  assert.equal(found?.recovering, reason);
+  assert.deepEqual(givenUpEndIn(reason), { index: 20, term: 1 });
 });
 
 test('L6: freed disk space is detected automatically', () => {

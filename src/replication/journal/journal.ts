@@ -16,12 +16,13 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import { Histogram } from '../../base/pure/histogram.ts';
 import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
 import type { Write } from '../raft/effects.ts';
-import type { Index } from '../raft/entry.ts';
+import type { Index, Position } from '../raft/entry.ts';
 import type { LogMemory } from '../raft/log-memory.ts';
 import type { RecoveredGroup } from './conclude.ts';
 import { writeChange, writeFrames } from './encode.ts';
 import { emptyFlush, type Flush } from './flush.ts';
 import { FrameWriter } from './frame-writer.ts';
+import { givenUpReasonOf } from './given-up.ts';
 import type { JournalEnd } from './journal-end.ts';
 import type { JournalOptions, JournalStatus } from './journal-options.ts';
 import type { Change, Ledger } from './ledger.ts';
@@ -33,7 +34,7 @@ import type { RecoveryReport } from './report.ts';
 import { Retirement } from './retirement.ts';
 import { SegmentCollector } from './segment-collector.ts';
 import type { Identity } from './segment.ts';
-import type { Spares } from './spares.ts';
+import type { Loan, Spares } from './spares.ts';
 import { SyncPolicy } from './sync-policy.ts';
 import { SyncTimer } from './sync-timer.ts';
 
@@ -157,9 +158,9 @@ export class Journal {
     return true;
   }
 
-  /** Removes the entries of a group after `last`, and records that they were acknowledged. */
-  giveUpAfter(group: GroupId, last: Index): void {
-    this.damaged(group, 'this node has given up log entries, for lack of disk space', () => {});
+  /** Removes the entries of a group after `last`, and records that they went up to `end`. */
+  giveUpAfter(group: GroupId, last: Index, end: Position | null): void {
+    this.damaged(group, givenUpReasonOf(end), () => {});
     const range = { first: last + 1, last, bytes: 0, offset: 0, commit: 0 };
     this.#appendChange({ kind: 'entries', group, ...range }, () => this.#collector.shrinkOnce());
   }
@@ -210,8 +211,8 @@ export class Journal {
   }
 
   /** See `Spares.lend`. */
-  lendSpare(neededBytes: number): void {
-    this.#spares.lend(neededBytes);
+  lendSpare(loan: Loan): void {
+    this.#spares.lend(loan);
   }
 
   status(): JournalStatus {

@@ -33,11 +33,12 @@ export class SegmentCollector {
     this.#parts = parts;
   }
 
-  /** Whether little of the oldest segment is needed, and the journal has room for a copy of it. */
+  /** Whether a copy of the oldest segment's entries would free much, and has room. */
   get mayShrink(): boolean {
     const { ledger, end, spares } = this.#parts;
-    const hasRoom = spares.ready > 0 || end.usedShare <= SHRINKING_SHARE_MAX;
-    return hasRoom && pinsLittle(ledger, end.active.bytes);
+    const isLittle = pinsLittle(ledger, end.active.bytes);
+    if (spares.ready === 0) return isLittle && end.usedShare <= SHRINKING_SHARE_MAX;
+    return isLittle || pinsTooMuch(ledger, end.active.bytes);
   }
 
   /** Lets the next `collect` free the oldest segment, even if the journal is not too large. */

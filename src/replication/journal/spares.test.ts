@@ -92,12 +92,25 @@ test('a journal lends only a spare file that is enough, and reports little space
   const clock = new TestClock();
   const { journal } = openTestJournal(testDisk(clock), clock, { spares: 2 });
   clock.drain();
-  journal.lendSpare(8193);
+  journal.lendSpare({ neededBytes: 8193, freedBytes: 0 });
   assert.partialDeepStrictEqual(journal.status(), { spares: 2, spaceLow: false });
-  journal.lendSpare(8192);
+  journal.lendSpare({ neededBytes: 8192, freedBytes: 0 });
   clock.advance(4000);
   assert.partialDeepStrictEqual(journal.status(), { spares: 1, spaceLow: true });
   clock.advance(2000);
+  assert.partialDeepStrictEqual(journal.status(), { spares: 2, spaceLow: false });
+});
+
+test('a journal lends its last spare file only to work that frees more', () => {
+  const clock = new TestClock();
+  const { journal } = openTestJournal(testDisk(clock), clock, { spares: 2 });
+  clock.drain();
+  const left = [0, 8191, 8192].map((freedBytes) => {
+    journal.lendSpare({ neededBytes: 1, freedBytes });
+    return journal.status().spares;
+  });
+  assert.deepEqual(left, [1, 1, 0]);
+  clock.advance(6000);
   assert.partialDeepStrictEqual(journal.status(), { spares: 2, spaceLow: false });
 });
 

@@ -3,7 +3,6 @@ import { dirname } from 'node:path';
 import { accountOf } from '../../base/disk/account.ts';
 import type { Disk, DiskFile } from '../../base/disk/disk.ts';
 import { isOutOfFiles } from '../../base/disk/out-of-files.ts';
-import { must } from '../../base/pure/assert.ts';
 import type { Clock, Timer } from '../../base/pure/clock.ts';
 import { hasCode, QuorliteError } from '../../base/pure/errors.ts';
 import { roundUp } from './frame.ts';
@@ -56,6 +55,12 @@ export interface SparesOptions {
    * is available again.
    */
   readonly onSpace: (low: boolean) => void;
+}
+
+/** Work that needs the space of a spare segment, and frees `freedBytes` when it ends. */
+export interface Loan {
+  readonly neededBytes: number;
+  readonly freedBytes: number;
 }
 
 /** A spare segment that is being created. */
@@ -208,14 +213,16 @@ export class Spares {
   }
 
   /**
-   * Gives the disk the space of one spare segment for some seconds, unless that segment is the only
-   * one, or smaller than `neededBytes`.
+   * Gives the disk the space of one spare segment for some seconds, if that is enough for the work.
+   * The last spare goes only to work that frees more than it takes.
    */
-  lend(neededBytes: number): void {
+  lend({ neededBytes, freedBytes }: Loan): void {
     const { disk, directory } = this.#options;
-    if (this.#ready.length < 2 || this.#making !== null || this.#retry !== null) return;
-    const { seq, file, bytes } = must(this.#ready.at(-1), () => 'No spare segment is ready');
-    if (bytes < neededBytes) return;
+    const spare = this.#ready.at(-1);
+    if (spare === undefined || spare.bytes < neededBytes || this.#making !== null) return;
+    const { seq, file, bytes } = spare;
+    const isLast = this.#ready.length === 1 || this.#retry !== null;
+    if (isLast && freedBytes < bytes) return;
     this.#ready.pop();
     try {
       file.close();
@@ -329,6 +336,7 @@ export class Spares {
   }
 
   #refillAfter(delayMs: number): void {
+    this.#retry?.cancel();
     this.#retry = this.#options.clock.after(delayMs, () => {
       this.#retry = null;
       this.refill();

@@ -158,7 +158,8 @@ function startElection(state: State, transfer: boolean): void {
 }
 
 function mayVote(state: State, message: PreVote | Vote, future: boolean): boolean {
-  if (state.recovering) return false;
+  const { recovering, givenUpEnd } = state;
+  if (recovering && (givenUpEnd === null || !isUpToDate(message.last, givenUpEnd))) return false;
   const free =
     future ||
     state.vote === message.from ||

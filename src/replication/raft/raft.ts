@@ -13,7 +13,7 @@ import {
 import { takeEffects } from './drain.ts';
 import type { Effects, Role, SnapshotMark } from './effects.ts';
 import { countOwnVote } from './election.ts';
-import type { Entry, Index, Term } from './entry.ts';
+import type { Entry, Index, Position, Term } from './entry.ts';
 import type { Heartbeat, HeartbeatReply, Message } from './message.ts';
 import { completeOptions, type RaftOptions } from './options.ts';
 import {
@@ -127,6 +127,11 @@ export class Raft {
   /** Drops the entries after `index`, and treats them as lost; see `recovery.ts`. */
   giveUpAfter(index: Index): void {
     giveUpAfter(this.#state, index);
+  }
+
+  /** Where the log ended before `giveUpAfter`. Null after an unknown loss, or none. */
+  get givenUpEnd(): Position | null {
+    return this.#state.givenUpEnd;
   }
 
   /** Frees the memory and the temporary files of the log, when the group is closed. */

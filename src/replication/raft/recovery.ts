@@ -12,6 +12,10 @@ import type { State } from './state.ts';
 // Raft 5.3). A recovering node cannot rely on this rule: if the disk lost a write that replaced
 // stale entries, the stale entries are back in the log. The node therefore compares its entries
 // with the leader's again. `State.trusted` is the index up to which the logs are known to match.
+//
+// A node that has given up entries on purpose knows where its log ended (`State.givenUpEnd`). It
+// votes as if it still had them, and has recovered once it has the leader's log up to there. So it
+// and one other voter of three can go on, which they could not after an unknown loss.
 
 /** Enters recovering mode, after acknowledged entries were found to be missing. */
 export function enterRecovering(state: State): void {
@@ -28,6 +32,7 @@ export function enterRecovering(state: State): void {
  */
 export function giveUpAfter(state: State, index: Index): void {
   assert(state.writes.isSettled, () => `Cannot give up the entries after ${index} during a write`);
+  if (!state.recovering) state.givenUpEnd = state.log.lastPosition;
   state.log.truncate(index + 1);
   state.configs.truncated(index + 1);
   state.writes.entriesChanged(index + 1);
@@ -50,11 +55,16 @@ export function trust(state: State, verified: Index): void {
  * - The entry at that commit index is from the current term. Otherwise the leader is new, and its
  *   commit index may be out of date.
  *
+ * After `giveUpAfter`, it is also enough that `verified` has reached the old end of the log.
+ *
  * The node then leaves recovering mode as soon as the entries are on disk.
  */
 export function considerRecovered(state: State, message: Append, verified: Index): void {
   if (!state.recovering || state.recoveredTicket !== null) return;
-  if (verified < message.commit || state.log.term(message.commit) !== message.term) return;
+  const hasCommitted =
+    verified >= message.commit && state.log.term(message.commit) === message.term;
+  const hasGivenUpEntries = state.givenUpEnd !== null && verified >= state.givenUpEnd.index;
+  if (!hasCommitted && !hasGivenUpEntries) return;
   state.recoveredTicket = Math.max(state.writes.ticketOf(verified), state.writes.hardStateTicket);
   finishRecovery(state);
 }
@@ -63,6 +73,7 @@ export function considerRecovered(state: State, message: Append, verified: Index
 export function finishRecovery(state: State): void {
   if (state.recoveredTicket === null || state.recoveredTicket > state.writes.done) return;
   state.recovering = false;
+  state.givenUpEnd = null;
   state.recoveredTicket = null;
   state.trusted = Number.POSITIVE_INFINITY;
 }

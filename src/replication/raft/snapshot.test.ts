@@ -351,6 +351,37 @@ test('after giveUpAfter(), a node counts for nothing until a snapshot has replac
   assert.deepEqual(raft.takeEffects()?.write?.installed, mark);
 });
 
+test('after giveUpAfter(), a node and one other voter go on without the leader', () => {
+  const cluster = Cluster.of(3);
+  cluster.elect('n1');
+  cluster.propose('n1', 'a', 'b', 'c');
+  cluster.run(50);
+  const { raft, machine } = cluster.get('n2');
+  const { last } = raft;
+  cluster.crash('n1');
+  machine.length = last - 2;
+  raft.giveUpAfter(machine.length);
+  cluster.run(5000);
+  assert.deepEqual([cluster.role('n3'), raft.status().recovering], ['leader', false]);
+  assert.equal(raft.commit, last + 1);
+});
+
+test('after giveUpAfter(), a node does not vote for a node that lacks those entries', () => {
+  const cluster = Cluster.of(3);
+  cluster.elect('n1');
+  cluster.run(50);
+  cluster.partition(['n1', 'n2'], ['n3']);
+  cluster.propose('n1', 'a', 'b', 'c');
+  cluster.run(50);
+  const { raft, machine } = cluster.get('n2');
+  cluster.crash('n1');
+  machine.length -= 3;
+  raft.giveUpAfter(machine.length);
+  cluster.heal();
+  cluster.run(5000);
+  assert.deepEqual(cluster.leaders(), []);
+});
+
 test('a leader resends the entries that a recovering node has given up a second time', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');

@@ -6,7 +6,7 @@ import { type CompactedEntries, NONE_KEPT } from './compacted-entries.ts';
 import { ConfigHistory } from './config-history.ts';
 import type { Config } from './config.ts';
 import type { Leadership, SnapshotMark } from './effects.ts';
-import type { HardState, Index, Term } from './entry.ts';
+import type { HardState, Index, Position, Term } from './entry.ts';
 import { FollowerReads } from './follower-reads.ts';
 import type { LogMemory } from './log-memory.ts';
 import type { Log } from './log.ts';
@@ -30,6 +30,8 @@ export interface Restored {
   readonly applied: Index;
   /** Whether the log on disk may have lost entries that this node had acknowledged. */
   readonly recovering: boolean;
+  /** Set if the only lost entries are those that `giveUpAfter` has removed, up to this one. */
+  readonly givenUpEnd?: Position;
   /** Set if the log on disk is unusable. The first write then replaces it. */
   readonly replacesLog?: true;
   /** Default: the whole log stays in memory. */
@@ -217,6 +219,8 @@ export class State {
   declinedTerm = 0;
 
   recovering: boolean;
+  /** While recovering, the last entry that this node may have acknowledged, if that is known. */
+  givenUpEnd: Position | null = null;
   /**
    * Used while this node recovers lost log entries. Recovery ends when the disk write with this
    * sequence number completes. Null until the leader has resent the lost entries.
@@ -267,6 +271,7 @@ export class State {
     // them were lost. In that case, rely only on the stored commit index.
     this.commit = Math.min(restored.recovering ? told : committed, this.log.last);
     if (this.recovering) this.trusted = this.commit;
+    if (this.recovering) this.givenUpEnd = restored.givenUpEnd ?? null;
     this.applied = restored.applied;
     this.applying = restored.applied;
     this.now = context.now;

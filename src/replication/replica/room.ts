@@ -5,7 +5,7 @@
  */
 
 import { must } from '../../base/pure/assert.ts';
-import type { Entry, Index } from '../raft/entry.ts';
+import type { Entry, Index, Position } from '../raft/entry.ts';
 import type { Applier } from './applier.ts';
 import type { CoreMessage } from './core.ts';
 import type { ReplicaOptions, ReplicaPort } from './options.ts';
@@ -34,7 +34,6 @@ export class ReplicaRoom {
   readonly #parts: ReplicaRoomParts;
   /** The size of the append that the journal has refused. */
   #refused: { readonly bytes: number } | null = null;
-  #hasGivenUp = false;
   /** The last call of `onRefusal`, with the end of the log at that time. */
   #refusal: { readonly last: Index; readonly at: number } | null = null;
 
@@ -52,14 +51,19 @@ export class ReplicaRoom {
     const { core, clock } = this.#parts;
     const refusal = this.#refusal;
     const isRefusing = refusal?.last === core.last && clock.now() < refusal.at + REFUSAL_MS;
-    this.#hasGivenUp &&= core.status().recovering;
-    return this.isShort || isRefusing || this.#hasGivenUp;
+    return this.isShort || isRefusing || this.givenUpEnd !== null;
   }
 
   /** Call it when blobs, a snapshot or entries were refused for the room of something else. */
   onRefusal(): void {
     const { core, clock } = this.#parts;
     this.#refusal = { last: core.last, at: clock.now() };
+  }
+
+  /** See `Raft.givenUpEnd`. */
+  get givenUpEnd(): Position | null {
+    const { core } = this.#parts;
+    return core.protocol === 'raft' ? core.givenUpEnd : null;
   }
 
   /** Whether the state machine waits for room. */
@@ -108,15 +112,14 @@ export class ReplicaRoom {
   }
 
   /**
-   * Removes the `unfinished` entries from the memory and the state. The journal must already have
-   * been told, and a majority of the other voters must have applied them.
+   * Removes the `unfinished` entries from the memory and the state. The journal must be told in the
+   * same turn, and a majority of the other voters must have applied them.
    */
   giveUp({ after, bytes }: UnfinishedEntries): void {
     const { core, machine, applier, port } = this.#parts;
     must(machine.room, () => 'Only a state machine that counts its room gives up').giveUp(bytes);
     must(core.protocol === 'raft' ? core : null, () => 'A chain keeps its log').giveUpAfter(after);
     this.#refused = null;
-    this.#hasGivenUp = true;
     applier.resume(after);
     port.schedule();
   }

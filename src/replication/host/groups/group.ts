@@ -133,12 +133,13 @@ export class Group {
 
   #onRecovering({ journal, logger }: NodePorts, events: GroupEvents, recovering: boolean): void {
     const group = this.id;
-    if (recovering) {
-      logger.warn?.('This node may have lost log entries; the leader must resend them', { group });
-      journal.damaged(group, 'this node is missing committed log entries', () => {});
-    } else {
+    if (!recovering) {
       logger.info?.('The log of this node is complete again', { group });
       journal.healed(group, () => {});
+    } else if (this.replica.room.givenUpEnd === null) {
+      // `RoomWait` has reported and stored the other case.
+      logger.warn?.('This node may have lost log entries; the leader must resend them', { group });
+      journal.damaged(group, 'this node is missing committed log entries', () => {});
     }
     events.onRecovering(recovering);
   }

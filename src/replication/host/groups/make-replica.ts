@@ -2,6 +2,7 @@ import { assert } from '../../../base/pure/assert.ts';
 import type { GroupId } from '../../../base/pure/ids.ts';
 import { problemsOf } from '../../../base/pure/problems/list.ts';
 import { Chain } from '../../chain/chain.ts';
+import { givenUpEndIn } from '../../journal/given-up.ts';
 import type { Snapshot } from '../../journal/snapshot-file.ts';
 import { encodeChainMessage } from '../../peer/chain-codec.ts';
 import type { Packet } from '../../peer/transport.ts';
@@ -70,9 +71,10 @@ const SENDING = { windowMessages: 32, batchesSpares: true };
 
 /**
  * On a full disk, commands leave this part of the journal's last file. Elections need the rest, and
- * the catalog must still be able to drop a database.
+ * the catalog must still be able to drop a database. A transaction that has filled a file leaves
+ * all of it, because the journal needs room to free the files of a transaction that is given up.
  */
-const KEPT_SHARE = { ofDatabases: 3 / 8, ofCatalog: 1 / 8 };
+const KEPT_SHARE = { ofLargeTransactions: 1, ofDatabases: 3 / 8, ofCatalog: 1 / 8 };
 
 /** Creates this node's replica in a replication group, using the state recovered from disk. */
 export function makeReplica(parts: ReplicaParts): MadeReplica {
@@ -99,7 +101,11 @@ export function makeReplica(parts: ReplicaParts): MadeReplica {
     if (handoff === null || message.kind !== 'append-reply' || message.hint !== null) send(message);
     else handoff.acknowledgements.add(replica, { index: message.index, send: () => send(message) });
   };
-  const keptShare = group === CLUSTER_GROUP ? KEPT_SHARE.ofCatalog : KEPT_SHARE.ofDatabases;
+  const keptShare = (): number => {
+    if (group === CLUSTER_GROUP) return KEPT_SHARE.ofCatalog;
+    const isLarge = (replica.room.unfinished?.bytes ?? 0) >= (journal.segmentBytes ?? Infinity);
+    return isLarge ? KEPT_SHARE.ofLargeTransactions : KEPT_SHARE.ofDatabases;
+  };
   const replica: Replica = new Replica({
     group,
     core,
@@ -119,7 +125,7 @@ export function makeReplica(parts: ReplicaParts): MadeReplica {
       append: (id, write, done) => {
         journal.append(id, write, done);
       },
-      admitsToLog: (bytes) => journal.admits?.(bytes, keptShare) !== false,
+      admitsToLog: (bytes) => journal.admits?.(bytes, keptShare()) !== false,
       schedule: () => {
         host.schedule(group);
       },
@@ -229,10 +235,12 @@ export function reconcile(
     // The state machine has applied entries that are not in the log, so the log has lost them.
     return whole({ ...base, applied: last, recovering: true }, null);
   }
-  if (applied >= mark.index) return whole({ ...base, applied, recovering }, null);
+  const givenUpEnd = givenUpEndIn(group?.recovering ?? null);
+  const loss = givenUpEnd === null ? { recovering } : { recovering, givenUpEnd };
+  if (applied >= mark.index) return whole({ ...base, ...loss, applied }, null);
   const copy = snapshots.find((snapshot) => snapshot.position.index === mark.index);
   if (copy !== undefined) {
-    return whole({ ...base, applied: mark.index, recovering }, copy);
+    return whole({ ...base, ...loss, applied: mark.index }, copy);
   }
   return {
     restored: {

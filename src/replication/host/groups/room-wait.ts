@@ -120,8 +120,8 @@ export class RoomWait {
     if (!hasQuorum(core.config, (id) => (this.#applied.get(id) ?? 0) >= needed)) return;
     const text = 'This node lacks the disk space for a large transaction, and will take a snapshot';
     logger.warn?.(text, { group, bytes: unfinished.bytes });
-    journal.giveUpAfter?.(group, unfinished.after);
     room.giveUp(unfinished);
+    journal.giveUpAfter?.(group, unfinished.after, room.givenUpEnd);
     journal.flush();
     this.#hasGivenUp = true;
     this.#askAt = 0;
