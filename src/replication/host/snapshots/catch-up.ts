@@ -49,6 +49,8 @@ interface Transfer {
   readonly snapshot: OutgoingSnapshot;
   /** Room for one chunk. */
   readonly buffer: Uint8Array;
+  /** Whether the follower has asked for a chunk. */
+  isAccepted: boolean;
   /** Whether the last chunk has been sent. Only then can the follower check the hash. */
   isSent: boolean;
 }
@@ -103,7 +105,10 @@ export class CatchUp {
     this.#port.pin(to, index);
     this.#scope.logger.info?.('Sending a snapshot', { node: to, index, bytes: snapshot.size });
     // Send an empty chunk first, to ask how much of this snapshot the follower already has.
-    this.#send({ to, snapshot, buffer, isSent: false }, { offset: 0, length: 0, lost: 0 });
+    this.#send(
+      { to, snapshot, buffer, isAccepted: false, isSent: false },
+      { offset: 0, length: 0, lost: 0 },
+    );
   }
 
   #send(transfer: Transfer, at: Piece): void {
@@ -146,6 +151,7 @@ export class CatchUp {
     const { snapshot } = transfer;
     switch (answer.kind) {
       case 'continue': {
+        transfer.isAccepted = true;
         const length = Math.min(this.#pieceBytes, snapshot.size - answer.offset);
         if (length <= 0)
           this.#end(
@@ -167,7 +173,7 @@ export class CatchUp {
         this.#scope.after(RETRY_MS, () => this.#send(transfer, { offset: 0, length: 0, lost: 0 }));
         return;
       case 'refused':
-        this.#end(transfer, transfer.isSent ? 'unusable' : 'interrupted', answer.reason);
+        this.#end(transfer, endOfRefused(transfer), answer.reason);
     }
   }
 
@@ -193,4 +199,9 @@ export class CatchUp {
     this.#sending.delete(to);
     this.#port.finished(to, ok);
   }
+}
+
+function endOfRefused({ isAccepted, isSent }: Transfer): TransferEnd {
+  if (isSent) return 'unusable';
+  return isAccepted ? 'interrupted' : 'declined';
 }

@@ -18,8 +18,18 @@ import type { Replica } from '../../replica/replica.ts';
 /** How long a snapshot is kept after an interrupted transfer. A node can restart in that time. */
 const RESUME_MS = 60_000;
 
-/** How a transfer ended. `unusable`: the snapshot was unreadable, or refused when complete. */
-export type TransferEnd = 'installed' | 'interrupted' | 'unusable';
+/**
+ * How long a snapshot is offered that nobody accepts. The next one may be smaller, and an old one
+ * keeps old pages. Each must be hashed, so a large one stays a millisecond for each 50 kB.
+ */
+const OFFER_MS = 10_000;
+const OFFERED_BYTES_PER_MS = 50_000;
+
+/**
+ * How a transfer ended. `declined`: the receiver has refused its beginning. `unusable`: the
+ * snapshot was unreadable, or refused when complete.
+ */
+export type TransferEnd = 'installed' | 'interrupted' | 'declined' | 'unusable';
 
 /** A snapshot for one transfer, which must call `release` once. */
 export interface OutgoingSnapshot extends Pick<SnapshotView, 'read'> {
@@ -45,6 +55,8 @@ export interface SnapshotSourceParts {
 interface Taken extends Pick<OutgoingSnapshot, 'mark' | 'hash' | 'size'> {
   readonly view: SnapshotView;
   transfers: number;
+  /** The time at which the snapshot is closed, unless a transfer uses it. */
+  expiresAt: number;
 }
 
 /** The outgoing snapshots of one group. */
@@ -153,7 +165,8 @@ export class SnapshotSource {
       return;
     }
     const offer = (found: FileHash): void => {
-      const taken = { ...found, mark, view, transfers: 0 };
+      const expiresAt = clock.now() + OFFER_MS + found.size / OFFERED_BYTES_PER_MS;
+      const taken = { ...found, mark, view, transfers: 0, expiresAt };
       this.#newest = taken;
       this.#answer(() => ({ snapshot: this.#lend(taken) }));
     };
@@ -196,11 +209,13 @@ export class SnapshotSource {
   #release(taken: Taken, end: TransferEnd): void {
     taken.transfers--;
     const isUnused = taken.transfers === 0;
+    const now = this.#parts.clock.now();
     if (end === 'unusable') this.#needsFile = true;
+    if (end === 'interrupted') taken.expiresAt = now + RESUME_MS;
     if (taken !== this.#newest) {
       if (isUnused) this.#close(taken.view);
     } else if (end === 'unusable' || (end === 'installed' && isUnused)) this.#dropNewest();
-    else if (isUnused) this.#expiry.reset(RESUME_MS);
+    else if (isUnused) this.#expiry.reset(Math.max(0, taken.expiresAt - now));
   }
 
   /** Gives the newest snapshot to no further transfer. */

@@ -211,6 +211,17 @@ test('send() reuses an unsent snapshot while there is no gap between it and the 
   assert.deepEqual(disk.list(DIRECTORY), []);
 });
 
+test('send() offers a newer state to a node that keeps refusing', () => {
+  const fixture = new Fixture();
+  fixture.views = 'readable';
+  fixture.isRefusing = true;
+  fixture.send('b');
+  fixture.replica.applied = MARK.index + 5;
+  for (let count = 0; count < 10; count++) fixture.send('b');
+  const offered = fixture.questions.map(({ body }) => decodePiece(body)?.mark.index);
+  assert.deepEqual([...new Set(offered)], [MARK.index, MARK.index + 5]);
+});
+
 test('send() writes no file if it gets a view, and closes every view', () => {
   const fixture = new Fixture();
   fixture.views = 'readable';
