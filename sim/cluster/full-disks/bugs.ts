@@ -30,7 +30,7 @@ export const FULL_DISK_BUGS: Readonly<Record<string, Bug>> = {
   ]),
   'full-disks: a node does not say that it stays behind': bugOf('unapplied-witness', [
     'cluster/control/shortages.ts',
-    'behind.length === 0 && !staysBehind(node, null)',
+    'behind.length === 0 && !isStalled(node)',
     'true',
   ]),
   'full-disks: a node does not notice that it has room again': bugOf('unapplied-witness', [
@@ -42,6 +42,11 @@ export const FULL_DISK_BUGS: Readonly<Record<string, Bug>> = {
     WAIT,
     'else this.#giveUpIfSafe();',
     '',
+  ]),
+  'full-disks: a restart forgets which entries were given up': bugOf('lost-leader', [
+    'replication/raft/state.ts',
+    'restored.givenUpEnd ?? null',
+    'null',
   ]),
   'full-disks: pages take the room of their checkpoint': bugOf('unapplied-witness', [
     MACHINE,

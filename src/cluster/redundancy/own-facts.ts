@@ -9,12 +9,13 @@ import {
   type StoredCopy,
   storedCopyOf,
 } from '../../replication/host/groups/stored-copy.ts';
+import type { Handoff } from '../../replication/host/handoff/handoff.ts';
 import { CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
 import { EMPTY_CONFIG } from '../../replication/raft/config-codec.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
 import type { Parts } from '../control/parts.ts';
-import { staysBehind } from '../control/shortages.ts';
+import { isStalled } from '../control/shortages.ts';
 import { type CopyFacts, sharedVoters, voterSetsOf } from './facts.ts';
 import type { FactsCursor, FactsPage } from './messages.ts';
 
@@ -80,15 +81,16 @@ export class OwnFacts {
       this.#series = null;
     }
     const damaged = this.damage();
+    const { handoff = null } = this.#parts.node.opened;
+    const isNodeStalled = isStalled(this.#parts.node);
     if (clusterReplica !== undefined) {
-      const hasGivenUp = staysBehind(this.#parts.node, clusterReplica);
-      const stored = { ...copyOfCatalog(clusterReplica), hasGivenUp };
+      const stored = { ...copyOfCatalog(clusterReplica), hasGivenUp: isNodeStalled };
       const damage = damaged.get(CLUSTER_GROUP) ?? 0;
       this.#note(CLUSTER_GROUP, { ...stored, ...ofReplica(clusterReplica, stored.commit), damage });
     }
     const all = this.#storedGroups();
     for (const [group, hosted] of all) {
-      const stored = usableCopyOf(this.#parts.node, hosted);
+      const stored = usableCopyOf(hosted, handoff, isNodeStalled);
       const damage = damaged.get(group) ?? 0;
       const before = this.#rows.get(group)?.copy ?? null;
       const isResting = hosted.open === null && before?.isLeading === false;
@@ -125,10 +127,14 @@ export class OwnFacts {
 type LogFacts = Pick<CopyFacts, 'commitTerm' | 'isLeading' | 'voters'>;
 
 /** On a witness, `hasGivenUp` says what its handoff has dropped. */
-function usableCopyOf(node: Parts['node'], hosted: LoggedGroup): StoredCopy {
-  const { handoff = null } = node.opened;
+function usableCopyOf(
+  hosted: LoggedGroup,
+  handoff: Handoff | null,
+  isNodeStalled: boolean,
+): StoredCopy {
   const stored = storedCopyOf(hosted, handoff);
-  const isBehind = handoff === null && staysBehind(node, hosted.open?.group.replica ?? null);
+  if (handoff !== null) return stored;
+  const isBehind = isNodeStalled || hosted.open?.group.replica.room.isBehind === true;
   return isBehind ? { ...stored, hasGivenUp: true } : stored;
 }
 

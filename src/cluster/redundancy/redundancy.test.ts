@@ -53,7 +53,12 @@ class SleepingCluster {
     };
     const journal = { isStarved: false };
     const storage = { groups: [COUNT], restored: () => sleepingAt(9).log, journal };
-    const opened = { calls: { handle, call }, storage, disks: { problem: null } };
+    const opened = {
+      calls: { handle, call },
+      storage,
+      space: { low: false },
+      disks: { problem: null },
+    };
     const host = { groups, config: CONFIG, requests: {}, identity: { absent: { look: () => [] } } };
     const node = { id, incarnation: id, members: MEMBERS, electionTimeoutMs: 1000, opened, host };
     const catalog = isCurrent ? this.#catalog : { newestId: COUNT - 1 };

@@ -66,7 +66,10 @@ export function survivalOf(
   const intact = expected.filter(({ copy }) => (copy?.damage ?? 0) === 0);
   // If each copy is damaged, the losses still say what the rest of the data would survive.
   const isDamaged = !keepsData(view, intact) && keepsData(view, expected);
-  const trusted = (isDamaged ? expected : intact).filter(hasRoom);
+  const usable = isDamaged ? expected : intact;
+  // If all nodes lack room, their logs have the data all the same, and a loss causes an outage.
+  const withRoom = usable.filter(hasRoom);
+  const trusted = keepsData(view, withRoom) ? withRoom : usable;
   const tolerates = toleranceOf(view);
   const losses = lossesOf(view, trusted, Math.max(1, tolerates));
   const state = stateOf(view, losses, isDamaged);
