@@ -48,6 +48,11 @@ export const FULL_DISK_BUGS: Readonly<Record<string, Bug>> = {
     'restored.givenUpEnd ?? null',
     'null',
   ]),
+  'full-disks: a leader with room fills the other voters': bugOf('small-writes', [
+    'cluster/local/majority-room.ts',
+    ' ?? fullVoters.reserveFor(group)',
+    '',
+  ]),
   'full-disks: pages take the room of their checkpoint': bugOf('unapplied-witness', [
     MACHINE,
     '|| !room.isOverdrawn()',

@@ -73,6 +73,11 @@ export class Orders {
     });
   }
 
+  /** Runs a statement that leaves `row` and `bulk` alone. */
+  execute(machine: Machine, statement: string): Promise<Told> {
+    return this.#ask(machine, statement, (db) => db.database(ORDERS).execute(statement));
+  }
+
   async load(machine: Machine): Promise<void> {
     const name = `loaded${++this.#lastId}`;
     const file = fileWith(-1);

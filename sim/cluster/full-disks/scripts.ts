@@ -13,6 +13,10 @@ export type Route = 'sql' | 'volume';
 /** With the weight 32, two copies of this are more than one copy and the room that it leaves. */
 const LARGE_BYTES = 2_600_000;
 
+/** With the weight 32, far fewer than so many writes of this size fill a short disk. */
+const SMALL_BYTES = 15_000;
+const SMALL_WRITES_MAX = 200;
+
 /** A large commit is ready to begin on the machine that leads its database. */
 interface Prepared {
   readonly leader: Machine;
@@ -63,6 +67,25 @@ export async function loseLeaderMeanwhile(scene: FullScene): Promise<void> {
   small.start();
   await scene.expectWrites(small);
   leader.start();
+  await scene.finish();
+}
+
+/** Small writes fill the followers, but not the leader. They must be refused while a drop fits. */
+export async function fillMajority(scene: FullScene): Promise<void> {
+  const { steps, orders, world } = scene;
+  const { leader } = await prepare(scene, 'sql');
+  await orders.execute(leader, 'CREATE TABLE filler (data)');
+  for (const machine of steps.hosts)
+    if (machine !== leader) scene.diskOf(machine).leave(FREE_BYTES.writes + 2 * LARGE_BYTES);
+  const insert = `INSERT INTO filler VALUES (randomblob(${SMALL_BYTES}))`;
+  let told = await orders.execute(leader, insert);
+  for (let left = SMALL_WRITES_MAX; told === 'done' && left > 0; left--) {
+    await world.sleep(100);
+    told = await orders.execute(leader, insert);
+  }
+  if (told !== 'refused') world.violate('room', `the last write to full disks is ${told}`);
+  if ((await orders.execute(leader, 'DROP TABLE filler')) !== 'done')
+    world.violate('room', 'a table cannot be dropped from full disks');
   await scene.finish();
 }
 

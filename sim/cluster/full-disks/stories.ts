@@ -9,6 +9,7 @@ import type { PlanChanges, Story } from '../story.ts';
 import { fillAtRandom } from './random.ts';
 import { FullScene } from './scene.ts';
 import {
+  fillMajority,
   leaveFollowerBehind,
   loseLeaderMeanwhile,
   outgrowFollower,
@@ -53,6 +54,7 @@ export const FULL_DISK_STORIES: readonly Story[] = [
     WITNESSED,
   ),
   storyOf('full-disks/lost-leader', HEAVY, loseLeaderMeanwhile),
+  storyOf('full-disks/small-writes', HEAVY, fillMajority),
   storyOf('full-disks/restart', EXACT, restartWithoutRoom),
 ];
 

@@ -20,8 +20,9 @@ export function staysBehind(node: Parts['node'], replica: Replica | null): boole
 
 /** Whether a node can keep up with no group, not even with one that has yet to meet a refusal. */
 export function isStalled(node: Parts['node']): boolean {
-  if (staysBehind(node, null)) return true;
-  return node.opened.space.low && groupsBehindOn(node).length > 0;
+  const { space } = node.opened;
+  if (staysBehind(node, null) || space.unopened.size > 0) return true;
+  return space.low && groupsBehindOn(node).length > 0;
 }
 
 /** Reports `behind-for-room` until the node stops. */

@@ -47,6 +47,7 @@ import { assembleDatabase } from './assemble-database.ts';
 import { hooksOf } from './database-hooks.ts';
 import { DatabaseRules } from './database-rules.ts';
 import { followFreeLine } from './follow-free-line.ts';
+import { FullVoters } from './full-voters.ts';
 import { askGrpcAddress, tellGrpcAddress } from './grpc-address.ts';
 import { importInitial } from './initial-file.ts';
 import { answerRoom, roomChecksOf } from './majority-room.ts';
@@ -97,6 +98,7 @@ export class DatabaseNode {
   readonly #awake = new Map<GroupId, HeldDatabase>();
   readonly #limits = new Map<GroupId, DatabaseLimits>();
   /** The groups of which the previous process has left entries or files that are still here. */
+  readonly fullVoters: FullVoters;
   readonly #inherited: Set<GroupId>;
   readonly #vacating = new Set<GroupId>();
 
@@ -139,6 +141,7 @@ export class DatabaseNode {
     node.host.groups.wakes.onRefused = (id, error) => this.#held.get(id)?.refuseWaiting(error);
     tellGrpcAddress(node.calls, options.grpcAddress ?? '');
     answerRoom(node);
+    this.fullVoters = new FullVoters(node);
   }
 
   /**
@@ -179,7 +182,7 @@ export class DatabaseNode {
         await finished(opened().history.reinstate(group, place.directory));
         const past = hooksOf(opened(), group, place.directory);
         const refusalOfBlobs = (field: Uint8Array) => opened().blobs.refusalOf(group, field);
-        const room = roomChecksOf(opened().opened, group);
+        const room = roomChecksOf(opened(), group);
         const rules = opened().rules.of(group);
         const given = { ...place, ...common, ...past, ...room, limits, rules, refusalOfBlobs };
         const machine = await openDatabase({ ...given, isInternal: group === CLUSTER_GROUP });

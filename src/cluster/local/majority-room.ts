@@ -17,6 +17,7 @@ import type { OpenedNode } from '../../replication/host/open-node.ts';
 import { isWitnessIn } from '../../replication/raft/config.ts';
 import { hasQuorum } from '../../replication/raft/quorum.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
+import type { FullVoters } from './full-voters.ts';
 
 /** A node that takes longer, or runs release 0.8, counts as having the room. */
 const ANSWER_MS = 1000;
@@ -40,11 +41,11 @@ export function answerRoom(node: Pick<OpenedNode, 'calls' | 'disk' | 'storage'>)
 
 /** Returns what the database of `group` asks of its node about room. */
 export function roomChecksOf(
-  node: OpenedNode,
+  { opened: node, fullVoters }: { readonly opened: OpenedNode; readonly fullVoters: FullVoters },
   group: GroupId,
 ): Pick<DatabaseMachineOptions, 'reserve' | 'refusalOfSize' | 'isAlone'> {
   return {
-    reserve: () => reserveOf(node),
+    reserve: () => reserveOf(node) ?? fullVoters.reserveFor(group),
     isAlone: () => node.host.config.members.length === 1,
     refusalOfSize: (bytes) => refusalOfVoters(node, { group, bytes }),
   };

@@ -56,7 +56,7 @@ class SleepingCluster {
     const opened = {
       calls: { handle, call },
       storage,
-      space: { low: false },
+      space: { low: false, unopened: new Set() },
       disks: { problem: null },
     };
     const host = { groups, config: CONFIG, requests: {}, identity: { absent: { look: () => [] } } };

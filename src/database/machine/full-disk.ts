@@ -1,12 +1,13 @@
 /**
  * What a leader still executes on a full disk. Such writes use the files that the journal has
- * prepared, and a node stops if those run out. So the writes end in this order:
+ * prepared, and all writes wait if those run out. So the writes end in this order:
  *
  * 1. Writes into free pages, when checkpoints no longer fit or the journal cannot renew its files.
  * 2. Deletions of rows and files, when the journal begins its last file.
  * 3. Headers and changes of the catalog, which drop databases, when half of that file is used.
  */
 
+import type { NodeId } from '../../base/pure/ids.ts';
 import type { OpenedNode } from '../../replication/host/open-node.ts';
 import type { JournalStatus } from '../../replication/journal/journal-options.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
@@ -18,6 +19,8 @@ import { onlyDeletes } from '../../sqlite/text/only-deletes.ts';
 /** What a node with a full disk has left. */
 export interface DiskReserve extends Pick<JournalStatus, 'spareBytes' | 'usedShare' | 'spaceLow'> {
   readonly freeBytes: number;
+  /** Set if the disk is that of another voter, which a commit needs. */
+  readonly voter?: NodeId;
 }
 
 /** What the rules need of their database. */
@@ -50,8 +53,13 @@ export class FullDiskRules {
     this.#parts = parts;
   }
 
+  /** The other voter whose full disk limits this database's writes, or null. */
+  get fullVoter(): NodeId | null {
+    return this.#reserve()?.voter ?? null;
+  }
+
   get admitsHeader(): boolean {
-    const reserve = this.#parts.reserve();
+    const reserve = this.#reserve();
     return reserve === null || reserve.spareBytes > 0 || reserve.usedShare < 1 / 2;
   }
 
@@ -63,7 +71,7 @@ export class FullDiskRules {
   /** Whether a request may run. `changeBytesMax` then limits its transaction. */
   admits(work: Work, mayStayOpen: boolean): boolean {
     const { isCatalog, isOfVolume } = this.#parts;
-    const reserve = this.#parts.reserve();
+    const reserve = this.#reserve();
     if (reserve === null) return true;
     if (isCatalog)
       return this.admitsHeader && !work.statements.some(({ sql }) => NEW_DATABASE.test(sql));
@@ -78,15 +86,23 @@ export class FullDiskRules {
 
   /** The size of the pages that one transaction may change. Infinity unless the disk is full. */
   get changeBytesMax(): number {
-    const reserve = this.#parts.reserve();
+    const reserve = this.#reserve();
     if (reserve === null) return Infinity;
     return Math.max(SMALL_CHANGE_BYTES, Math.min(reserve.spareBytes, reserve.freeBytes) / 2);
   }
 
   /** Whether clients' writes must run on a worker thread, the only place that measures them. */
   get needsWorker(): boolean {
-    const { reserve, isCatalog, isOfVolume } = this.#parts;
-    return reserve() !== null && !isCatalog && !isOfVolume();
+    const { isCatalog, isOfVolume } = this.#parts;
+    return this.#reserve() !== null && !isCatalog && !isOfVolume();
+  }
+
+  /** A mount asks the other voters itself, and the catalog must be able to replace them. */
+  #reserve(): DiskReserve | null {
+    const { isCatalog, isOfVolume } = this.#parts;
+    const reserve = this.#parts.reserve();
+    const isExempt = reserve?.voter !== undefined && (isCatalog || isOfVolume());
+    return isExempt ? null : reserve;
   }
 
   /** Changed pages stay in memory until a checkpoint, and overflow into a file. */

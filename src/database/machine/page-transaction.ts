@@ -155,13 +155,17 @@ class PageTransaction {
     if (body.length > 0) this.#bodies.add(body.take());
   }
 
+  #fullDiskError(): QuorliteError {
+    const node = this.#parts.fullDisk.fullVoter ?? 'the leader';
+    return new QuorliteError('disk-full', `the disk of ${node} is full. Free some space`);
+  }
+
   #takeFirstPage(page: Buffer): void {
     const problem = firstPageProblem(page);
     if (problem !== null)
       throw new QuorliteError('invalid-request', `the database cannot be replicated: ${problem}`);
     const pageCount = pageCountIn(page);
-    if (pageCount > this.#pageCount && this.#changeBytesMax < Infinity)
-      throw new QuorliteError('disk-full', 'the disk of the leader is full. Free some space');
+    if (pageCount > this.#pageCount && this.#changeBytesMax < Infinity) throw this.#fullDiskError();
     const bytesMax = bytesAllowed(this.#parts.limits().maxBytes);
     if (pageCount > this.#pageCount && pageCount * PAGE_BYTES > bytesMax)
       throw new QuorliteError(

@@ -69,7 +69,7 @@ export interface TransactionParts {
   readonly roomBytes?: () => number;
   /** See `DatabaseMachineOptions`. */
   readonly refusalOfSize?: ((bytes: number) => Promise<QuorliteError | null>) | undefined;
-  readonly fullDisk: Pick<FullDiskRules, 'changeBytesMax'>;
+  readonly fullDisk: Pick<FullDiskRules, 'changeBytesMax' | 'fullVoter'>;
   /** Returns the committed PRAGMA values while some entry is uncommitted, and otherwise null. */
   readonly behind: () => number | null;
   /** Called when a worker thread fails. The client also receives the error. */

@@ -127,3 +127,10 @@ export function damagedHere(): QuorliteError {
       'from a peer. Ask another node',
   );
 }
+
+/** Returns the error of a write that needs a voter whose disk is full. */
+export function voterIsFull(voter: NodeId): QuorliteError {
+  const cause = `a majority needs ${voter}, whose disk is full`;
+  const text = `Cannot accept the write: ${cause}. Free some space; reads continue`;
+  return new QuorliteError('disk-full', text);
+}

@@ -37,6 +37,7 @@ import {
   notLeader,
   sickDisk,
   unknownOutcome,
+  voterIsFull,
 } from './outcome-errors.ts';
 import { rejectIfOverloaded, tryAgain } from './waiting.ts';
 import { WriteBarrier } from './write-barrier.ts';
@@ -185,9 +186,16 @@ export class WriteService {
         }
         if (owner !== undefined) this.#rollBack(owner);
         if (isLeaderChanging(outcome) && write.forward) this.#wait(write, settle);
-        else this.#fail(write, errorOf(outcome), settle);
+        else this.#fail(write, this.#errorOf(outcome), settle);
       },
     });
+  }
+
+  /** Names the node whose disk is full, if that is not the leader. */
+  #errorOf(outcome: Parameters<typeof errorOf>[0]): QuorliteError {
+    const isFull = outcome.kind === 'refused' && outcome.reason === 'disk-full';
+    const voter = isFull ? (this.#machine.fullDisk?.fullVoter ?? null) : null;
+    return voter === null ? errorOf(outcome) : voterIsFull(voter);
   }
 
   #fitsFullDisk({ work, mayStayOpen }: OutgoingWrite): boolean {
@@ -218,7 +226,7 @@ export class WriteService {
     }
     const lacksSpace = this.#confined.has(held.state) && !this.#fitsFullDisk(write);
     const refusal = lacksSpace
-      ? errorOf({ kind: 'refused', reason: 'disk-full', leader: null })
+      ? this.#errorOf({ kind: 'refused', reason: 'disk-full', leader: null })
       : (this.#barrier.refusal() ?? this.#refusalOf(write.work));
     if (refusal !== null) {
       this.#open.end(held, 'the previous request in the transaction failed');

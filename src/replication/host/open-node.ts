@@ -198,6 +198,7 @@ async function open(options: OpenNodeOptions, undo: Undo): Promise<OpenedNode> {
         clock,
         logger: options.logger,
         refuse: (group, error) => node.host.groups.wakes.onRefused(group, error),
+        onAttempt: (group, lacksRoom) => node.space.onOpening(group, lacksRoom),
       },
     );
     undo.defer(() => machines.closeAll());

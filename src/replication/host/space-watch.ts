@@ -4,6 +4,7 @@ import { bytesOfAmount, FREE_BYTES } from '../../base/disk/free-space.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import type { DiskAmount } from '../../base/pure/disk-amount.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
+import type { GroupId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { problemsOf } from '../../base/pure/problems/list.ts';
 import { Scope } from '../../base/system/scope.ts';
@@ -38,11 +39,14 @@ export interface SpaceWatchOptions {
  * write to a database file would fail, and the node would have to stop and could not serve reads.
  */
 export class SpaceWatch {
+  /** A replaceable callback after each periodic check that finds `low` true. */
+  onLow: () => void = () => {};
   /** Returns the space that accepted writes have yet to take. It does not count as free. */
   promisedBytes: () => number = () => 0;
   /** A replaceable callback after each periodic check that finds the disk below the line. */
   onBelowLine: () => void = () => {};
   readonly #options: SpaceWatchOptions;
+  readonly #unopened = new Set<GroupId>();
   #journalLow = false;
   #diskLow = false;
   readonly #scope: Scope;
@@ -87,6 +91,17 @@ export class SpaceWatch {
     this.#scope.stop();
   }
 
+  /** The groups whose databases cannot be opened, for lack of space or of inodes. */
+  get unopened(): ReadonlySet<GroupId> {
+    return this.#unopened;
+  }
+
+  /** Call it after each attempt to open the database of a group. */
+  onOpening(group: GroupId, lacksRoom: boolean): void {
+    if (lacksRoom) this.#unopened.add(group);
+    else this.#unopened.delete(group);
+  }
+
   /** Called when the journal runs out of space, or has space again. */
   onJournal(low: boolean): void {
     const before = this.low;
@@ -96,7 +111,7 @@ export class SpaceWatch {
 
   #lookAgain(): void {
     const afterMs = Math.min(
-      LOOK_MS_MAX,
+      this.low ? CHECK_INTERVAL_MS : LOOK_MS_MAX,
       CHECK_INTERVAL_MS * Math.max(1, (this.#freeBytes - this.#keepFreeBytes) / 2 ** 30),
     );
     this.#scope.after(afterMs, () => {
@@ -104,6 +119,7 @@ export class SpaceWatch {
         this.#measure();
         this.#lookAgain();
         if (this.#freeBytes < this.#keepFreeBytes) this.onBelowLine();
+        if (this.low) this.onLow();
       } catch (error) {
         this.#options.onFatal(QuorliteError.from(error, 'disk'));
       }

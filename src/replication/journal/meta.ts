@@ -182,8 +182,8 @@ export class MetaFile {
    */
   makeRoomFor(changes: readonly Change[]): void {
     let added = 0;
-    for (const { kind, group } of changes)
-      if (kind === 'hard-state' && !this.#pageOf.has(group)) added++;
+    for (const change of changes)
+      if (change.kind === 'hard-state' && !this.#pageOf.has(change.group)) added++;
     if (added === 0) return;
     try {
       this.#growTo(Math.ceil((this.#pageOf.size + added) / BLOCK_GROUPS_MIN));

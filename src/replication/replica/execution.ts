@@ -203,7 +203,7 @@ export class Execution {
       this.whenFree();
       this.whenFree = null;
     }
-    if (this.refuses && this.#core.refusal === null) this.#refuseForFullDisk();
+    if (this.#proposals.waiting > 0 && this.#meetsFullDisk) this.#refuseForFullDisk();
     if (this.#proposals.waiting === 0) return this.#discardUnfinished();
     const reason = this.#core.refusal;
     if (reason !== 'overloaded') this.#isFilled = false;
@@ -242,6 +242,11 @@ export class Execution {
   /** Why a command has no effect during which execution has stopped. */
   get #stopReason(): RefusalReason {
     return this.#discarded === null ? 'stopping' : 'disk-full';
+  }
+
+  get #meetsFullDisk(): boolean {
+    const isFull = this.refuses || (this.#machine.fullDisk?.fullVoter ?? null) !== null;
+    return isFull && this.#core.refusal === null;
   }
 
   #refuseForFullDisk(): void {

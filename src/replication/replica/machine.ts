@@ -1,5 +1,6 @@
 import { NO_BYTES } from '../../base/pure/bytes.ts';
 import type { QuorliteError } from '../../base/pure/errors.ts';
+import type { NodeId } from '../../base/pure/ids.ts';
 import type { Entry, Index } from '../raft/entry.ts';
 
 /**
@@ -89,6 +90,9 @@ export interface Machine {
 
   /** Called when corruption is found on disk. Set by the replica. */
   onDamaged: () => void;
+
+  /** While another voter's disk is full, a leader runs only commands that fit a full disk. */
+  readonly fullDisk?: { readonly fullVoter: NodeId | null } | undefined;
 
   /** Called when the disk lacks room for an entry or a leader's changes. Set by the replica. */
   onNoRoom?: () => void;

@@ -124,6 +124,8 @@ export const TOPIC = {
   lacksRoom: 162,
   /** Asks a node how large a transaction its disk could take. */
   transactionRoom: 163,
+  /** Tells the other nodes what a node with a full disk has left. */
+  fullDisk: 164,
   /** Carries the application's proxied connections. It uses the channel for bulk data. */
   proxy: 32_800,
   /** A one-way chain replication message that carries no log entries. */

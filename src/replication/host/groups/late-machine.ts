@@ -87,6 +87,10 @@ export class LateMachine implements Machine {
     return this.#machine?.hasUnfinished ?? false;
   }
 
+  get fullDisk(): Machine['fullDisk'] {
+    return this.#machine?.fullDisk;
+  }
+
   get room(): MachineRoom | undefined {
     return this.#machine?.room;
   }

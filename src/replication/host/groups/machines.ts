@@ -28,6 +28,8 @@ export interface MachinesPort {
   readonly logger: Logger;
   /** Fails the requests that wait for a group. */
   refuse(group: GroupId, error: QuorliteError): void;
+  /** Called after each attempt, with whether it has failed for lack of disk space. */
+  onAttempt(group: GroupId, lacksRoom: boolean): void;
 }
 
 /**
@@ -62,11 +64,13 @@ export class Machines {
       (machine) => {
         this.#opening.delete(opening);
         this.#open.set(machine, group);
+        this.#port.onAttempt(group, false);
         done(null, machine);
       },
       (cause: unknown) => {
         this.#opening.delete(opening);
         const error = QuorliteError.from(cause, 'disk');
+        this.#port.onAttempt(group, error.code === 'disk-full');
         const mayPass = isOutOfFiles(error) || error.code === 'disk-full';
         if (mayPass && group !== CLUSTER_GROUP)
           this.#retry(group, done, { failures: failures + 1, error });
