@@ -55,7 +55,7 @@ export async function leaveFollowerBehind(scene: FullScene, route: Route): Promi
 
 /** A follower has given up a commit, and then the leader dies. Room must be all that it needs. */
 export async function loseLeaderMeanwhile(scene: FullScene): Promise<void> {
-  const { leader, commit } = await prepare(scene, 'sql');
+  const { leader, commit } = await prepare(scene, 'volume');
   const small = followerOf(scene, leader);
   const disk = scene.diskOf(small);
   disk.leave(FREE_BYTES.temporary);

@@ -83,17 +83,18 @@ function concludeGroup(
   }
   const vote = concludeVote(recovered, input, entries);
   const last = start + entries.length;
-  const found =
+  const damage =
     recovered.lossy ??
     recovered.replay.damaged.get(group) ??
     (missing === null ? null : `entry ${missing} is missing or damaged`) ??
-    vote.reason ??
-    (summary.commit > last
+    vote.reason;
+  const shortfall =
+    summary.commit > last
       ? `entry ${summary.commit} was committed, but the log ends at ${last}`
-      : null);
+      : null;
   // After new damage, the stored end of the entries that were given up may be out of date.
-  const isOutdated = found !== null && givenUpEndIn(summary.recovering) !== null;
-  const reason = isOutdated ? found : (summary.recovering ?? found);
+  const isOutdated = damage !== null && givenUpEndIn(summary.recovering) !== null;
+  const reason = isOutdated ? damage : (summary.recovering ?? damage ?? shortfall);
   if (!sameState(vote.hardState, summary.hardState)) {
     repairs.push({ kind: 'hard-state', group, hardState: vote.hardState });
   }

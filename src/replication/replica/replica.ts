@@ -397,7 +397,7 @@ export class Replica {
   #onShortage(): void {
     this.#execution.discardForRoom();
     this.#releaseRequests();
-    if (this.room.isShort) this.#port.onShortage?.();
+    if (this.room.isBehind) this.#port.onShortage?.();
   }
 
   /** Lets the requests that wait for a sick disk time out early, so that they can go elsewhere. */

@@ -48,16 +48,22 @@ export class ReplicaRoom {
 
   /** Whether any lack of room keeps the replica from being a copy. */
   get isBehind(): boolean {
+    return this.isShort || this.isRefusing || this.givenUpEnd !== null;
+  }
+
+  /** Whether `onRefusal` was called lately, and the log has not grown since. */
+  get isRefusing(): boolean {
     const { core, clock } = this.#parts;
     const refusal = this.#refusal;
-    const isRefusing = refusal?.last === core.last && clock.now() < refusal.at + REFUSAL_MS;
-    return this.isShort || isRefusing || this.givenUpEnd !== null;
+    return refusal?.last === core.last && clock.now() < refusal.at + REFUSAL_MS;
   }
 
   /** Call it when blobs, a snapshot or entries were refused for the room of something else. */
   onRefusal(): void {
     const { core, clock } = this.#parts;
     this.#refusal = { last: core.last, at: clock.now() };
+    // The entries of an unfinished transaction may have the room that is missing.
+    if (core.role !== 'leader' && this.unfinished !== null) this.#parts.onShortage();
   }
 
   /** See `Raft.givenUpEnd`. */

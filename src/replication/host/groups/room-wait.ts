@@ -78,8 +78,8 @@ export class RoomWait {
     } catch (error) {
       return fatal(QuorliteError.from(error, 'disk'));
     }
-    if (!replica.room.isShort) return this.close();
-    stateGuard?.().onNoRoom(replica.group);
+    if (replica.room.isShort) stateGuard?.().onNoRoom(replica.group);
+    else if (!replica.room.isRefusing) return this.close();
     if (now - this.#beganAt < PATIENCE_MS) return;
     // The journal deletes its files only in order, and older ones precede those that were freed.
     if (this.#hasGivenUp) journal.shrink?.();
