@@ -176,8 +176,7 @@ function machineOn(main: MainFile, options: OpenDatabaseOptions): DatabaseMachin
   const spillPath = sql.spillPath(directory);
   const account = accountOf(disk);
   const room = databaseDiskOf(account, directory);
-  // The catalog is small, and a node that lacks it cannot even drop a database.
-  const mayStayBehind = options.reserve !== undefined && options.isInternal !== true;
+  const mayStayBehind = options.reserve !== undefined;
   return new DatabaseMachine({
     main,
     clock,
