@@ -69,6 +69,7 @@ export interface DatabaseNodeEvents {
 export class DatabaseNode {
   readonly clock: ClusterClock;
   readonly uploads: UploadParts;
+  readonly fullVoters: FullVoters;
   readonly wholeCopies: WholeCopies;
   readonly thresholds: typeof THREADED_SQL;
   readonly history: HistoryStore;
@@ -98,7 +99,6 @@ export class DatabaseNode {
   readonly #awake = new Map<GroupId, HeldDatabase>();
   readonly #limits = new Map<GroupId, DatabaseLimits>();
   /** The groups of which the previous process has left entries or files that are still here. */
-  readonly fullVoters: FullVoters;
   readonly #inherited: Set<GroupId>;
   readonly #vacating = new Set<GroupId>();
 

@@ -1,4 +1,5 @@
 import { assert } from '../../base/pure/assert.ts';
+import { isUpToDate } from './election.ts';
 import type { Index } from './entry.ts';
 import type { Append } from './message.ts';
 import { becomeFollower } from './roles.ts';
@@ -32,7 +33,10 @@ export function enterRecovering(state: State): void {
  */
 export function giveUpAfter(state: State, index: Index): void {
   assert(state.writes.isSettled, () => `Cannot give up the entries after ${index} during a write`);
-  if (!state.recovering) state.givenUpEnd = state.log.lastPosition;
+  const { givenUpEnd, log } = state;
+  // A crash may have come between the end of an earlier recovery and the record of that.
+  const isLater = givenUpEnd !== null && isUpToDate(log.lastPosition, givenUpEnd);
+  if (!state.recovering || isLater) state.givenUpEnd = log.lastPosition;
   state.log.truncate(index + 1);
   state.configs.truncated(index + 1);
   state.writes.entriesChanged(index + 1);

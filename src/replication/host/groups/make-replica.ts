@@ -83,7 +83,7 @@ export function makeReplica(parts: ReplicaParts): MadeReplica {
   const start = reconcile(parts.restored, machine.applied, snapshots.list(group));
   if (start.lost !== null)
     logger.warn?.('Waiting for a copy of the data from another node', { reason: start.lost });
-  if (start.restored.recovering && (parts.restored?.recovering ?? null) === null) {
+  if (isUnrecordedLoss(start.restored, parts.restored?.recovering ?? null)) {
     // The Raft log does not match the database. Record the damage in the journal (the log storage
     // on disk), so that the node still knows about it after a restart.
     const reason = start.lost ?? 'the database has applied entries that are missing from the log';
@@ -257,6 +257,12 @@ export function reconcile(
       `entries are missing: the log begins after entry ${mark.index}, ` +
       `but the database has applied entries only up to ${applied}`,
   };
+}
+
+/** Whether the journal's `reason` says less than a start has found. */
+function isUnrecordedLoss({ recovering, givenUpEnd }: Restored, reason: string | null): boolean {
+  if (!recovering || givenUpEnd !== undefined) return false;
+  return reason === null || givenUpEndIn(reason) !== null;
 }
 
 function whole(restored: Restored, unfinished: Start['unfinished']): Start {
