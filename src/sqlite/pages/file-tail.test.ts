@@ -233,6 +233,23 @@ test('a checkpoint writes the tail again after an earlier one has failed in its 
   follower.checkStored(IMAGE.filled);
 });
 
+test('a reader keeps its pages if a checkpoint is finished only after a later commit', () => {
+  const follower = new Follower();
+  const { disk, versions } = follower;
+  follower.commit(IMAGE.filled);
+  follower.save();
+  const older = versions.pin().version;
+  follower.commit(IMAGE.changed);
+  disk.fault = ({ operation, path }) =>
+    operation === 'rename' && path.endsWith('main.state.next') ? 'disk-full' : null;
+  assert.throws(() => follower.save(), { code: 'disk-full' });
+  disk.fault = null;
+  follower.commit(IMAGE.changedAgain);
+  follower.save();
+  follower.checkVersion(older, IMAGE.filled);
+  follower.checkStored(IMAGE.changedAgain);
+});
+
 test('a page that has changed in the tail is never used', () => {
   const follower = new Follower();
   const version = follower.commit(IMAGE.filled);

@@ -68,6 +68,8 @@ export class MainFile implements BaseFile {
   readonly #state: LiveState;
   readonly #changes: TaskMutex;
   #failure: QuorliteError | null = null;
+  /** The version of a committed checkpoint stays pinned until that is finished, even much later. */
+  #unfinished: PinnedPages | null = null;
   readonly #closing: Cancellation = { cancelled: false };
   /** Cancelled when a snapshot replaces the database, to abort work that reads the old pages. */
   #replacement: Cancellation = { cancelled: false };
@@ -261,7 +263,7 @@ export class MainFile implements BaseFile {
       if (error instanceof QuorliteError && error.code === 'disk') this.#failure = error;
       throw error;
     } finally {
-      pages?.release();
+      if (pages !== this.#unfinished) pages?.release();
     }
   }
 
@@ -285,6 +287,7 @@ export class MainFile implements BaseFile {
     room.onWritten(Math.max(0, cutBytes));
     const change = { mark, pages, changed };
     yield* this.#state.commit(change, this.#vacateFor(versions, change));
+    this.#unfinished = pages;
     yield* this.#finish(versions);
     return mark;
   }
@@ -314,6 +317,8 @@ export class MainFile implements BaseFile {
   *#finish(versions: VersionedPages): Task<void> {
     const mark = yield* this.#state.finish();
     if (mark !== null) versions.checkpointed(mark.index);
+    this.#unfinished?.release();
+    this.#unfinished = null;
   }
 
   /** Lets `versions` save the old content of pages that the checkpoint overwrites or truncates. */

@@ -24,7 +24,7 @@ export interface VersionedPages {
   preserve(page: number): void;
   /** Frees the place of `page` in the tail of `main.db`, unless it has the page as of `kept`. */
   vacateTail(page: number, kept: number | 'none'): void;
-  /** Reports that `main.db` now contains every page as of `version`. */
+  /** Reports that `main.db` now contains every page as of `version`, which must be pinned. */
   checkpointed(version: number): void;
   /** Discards all versions. Call it after a snapshot has replaced `main.db`. */
   reset(state: { readonly committed: number }): void;
@@ -36,6 +36,7 @@ export class PinnedPages implements BaseFile {
   readonly #pin: PinnedVersion;
   readonly #cancellation: Cancellation;
   readonly #onFailure: (error: unknown) => void;
+  #isReleased = false;
 
   /**
    * If a snapshot replaces the database, these pages become invalid. The caller must then signal
@@ -80,7 +81,9 @@ export class PinnedPages implements BaseFile {
     }
   }
 
+  /** Further calls do nothing. */
   release(): void {
-    this.#pin.release();
+    if (!this.#isReleased) this.#pin.release();
+    this.#isReleased = true;
   }
 }
