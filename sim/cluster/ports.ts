@@ -76,7 +76,7 @@ function sqlOf(
     pageMemoryBytes: 1_048_576,
     pageFrames: new PageFrames(world.plan.memory?.pages ?? Infinity),
     pageCache: new PageCache({ bytes: 65_536, fileBytesMin: 0 }),
-    spillPath: (path) => `${directory}/${lifetime.serial}${path.replaceAll('/', '-')}`,
+    spillPath: (path) => `${directory}/${lifetime.serial}-${encodeURIComponent(path)}`,
     copiedScriptBytes: COPIED_SCRIPT_BYTES,
     appendedStateBytes: world.plan.appendedStateBytes ?? Infinity,
     copiedFileBytes: world.plan.copiedFileBytes ?? Infinity,

@@ -4,6 +4,8 @@ import type { Bug } from '../bug.ts';
 
 const NEXT = 'sqlite/pages/next-state.ts';
 const INCREMENTS = 'sqlite/pages/state-increments.ts';
+const LIVE = 'sqlite/pages/live-state.ts';
+const LOAN_UNIT = 'src/sqlite/pages/spill-loan.test.ts';
 const UNIT = 'src/sqlite/pages/next-state.test.ts';
 
 /** The bugs, by name. */
@@ -23,6 +25,26 @@ export const CHECKPOINT_BUGS: Readonly<Record<string, Bug>> = {
   'checkpoints: the replies of increments are lost': {
     story: 'checkpoints/power',
     edits: [[INCREMENTS, 'metadata.apply(reader.blob());', 'reader.blob();']],
+  },
+  'checkpoints: the temporary file is reused before its name as a WAL is gone': {
+    story: 'checkpoints/spilled',
+    edits: [[LIVE, ' || this.#loan !== null) yield', ') yield']],
+  },
+  'checkpoints: pages spill into the WAL of a running checkpoint': {
+    story: 'checkpoints/spilled',
+    edits: [['sqlite/pages/spill-places.ts', 'gap >= this.#reservedEnd && ', '']],
+  },
+  'checkpoints: the WAL overwrites other versions in the temporary file': {
+    story: LOAN_UNIT,
+    edits: [['sqlite/pages/spill-loan.ts', 'places.vacate(place);', '']],
+  },
+  'checkpoints: a reader misses the move of a spilled page': {
+    story: LOAN_UNIT,
+    edits: [['sqlite/pages/page-contents.ts', ' || index.place(slot) !== place', '']],
+  },
+  'checkpoints: the version of an unfinished checkpoint is pruned': {
+    story: 'src/sqlite/pages/file-tail.test.ts',
+    edits: [['sqlite/pages/main-file.ts', 'this.#unfinished = pages;', '']],
   },
   'checkpoints: version 2 begins beside 0.7': {
     story: 'checkpoints/upgrade',

@@ -1,4 +1,4 @@
-/** Scripts about the increments of `main.state`. */
+/** Scripts about the increments of `main.state`, and about a WAL in the temporary file. */
 
 import { must } from '../../../src/base/pure/assert.ts';
 import { NodeHost } from '../../../src/replication/host/node-host.ts';
@@ -8,6 +8,8 @@ import { intercept } from '../intercept.ts';
 import type { Machine, Running } from '../machine.ts';
 import { appendWithKey, idsIn } from '../rows.ts';
 import { setUp } from '../work.ts';
+import { keepSpillOnDisks } from './spill-files.ts';
+import { TaggedRows } from './tagged-rows.ts';
 
 const ROUNDS = 30;
 
@@ -39,6 +41,38 @@ export async function cutPower(cluster: Cluster): Promise<void> {
       const ids = await idsIn(running.db);
       if (ids.length !== id + 1) world.violate('keys', `after row ${id}, there are ${ids.join()}`);
     });
+  }
+}
+
+/**
+ * The only node replaces more pages than its memory holds, also during their checkpoint. It loses
+ * power at any sync of that checkpoint, or soon after its end, and keeps each row.
+ */
+export async function cutPowerAfterSpilling(cluster: Cluster): Promise<void> {
+  const { world } = cluster;
+  const draw = world.drawFor('checkpoints');
+  const machine = must(cluster.machines[0], () => 'There is no machine');
+  const rows = new TaggedRows(world);
+  keepSpillOnDisks(cluster);
+  await setUp(cluster);
+  await insist(cluster, machine, (running) => rows.create(running));
+  await insist(cluster, machine, checkpoint);
+  for (let round = 0; round < ROUNDS; round++) {
+    await insist(cluster, machine, (running) => rows.change(running));
+    rows.acknowledge();
+    const saved = machine.ask(checkpoint);
+    if (draw.percent(50)) await saved;
+    else await Promise.race([syncNumber(machine, draw.below(SYNCS_MAX)), saved]);
+    machine.disk.onSync = null;
+    const changed = machine.ask((running) => rows.change(running));
+    await Promise.race([changed, world.sleep(draw.below(6))]);
+    if (machine.disk.files().some((path) => path.endsWith('main.db-wal')))
+      world.count('checkpoints: interrupted');
+    machine.crash(draw.pick(['power', 'power', 'power', 'kill']));
+    if ((await changed).kind === 'done') rows.acknowledge();
+    machine.start();
+    await insist(cluster, machine, (running) => rows.check(running));
+    await insist(cluster, machine, checkpoint);
   }
 }
 

@@ -19,6 +19,7 @@ import type { DatabaseStatus } from '../../../src/database/requests/request.ts';
 import { checkAtRest } from '../at-rest.ts';
 import type { Holder } from '../attach/holder.ts';
 import type { AttachScene } from '../attach/scene.ts';
+import { keepSpillOnDisks } from '../checkpoints/spill-files.ts';
 import { DATA, type Machine } from '../machine.ts';
 import { LARGE_LIMITS } from '../volume/large.ts';
 import type { World } from '../world.ts';
@@ -70,6 +71,7 @@ export class FullScene {
     this.disks = cluster.members.map((machine) => new SharedDisk(world, machine, weight));
     world.space.wasShort = true;
     chargeSpillFiles(world, this.disks);
+    keepSpillOnDisks(cluster);
   }
 
   /** The size of the databases and blobs on the node that has the most. */

@@ -2,6 +2,7 @@
 
 import { must } from '../../../src/base/pure/assert.ts';
 import { ABSENCE_STORIES } from '../absence/stories.ts';
+import { keepSpillOnDisks } from '../checkpoints/spill-files.ts';
 import type { Cluster } from '../cluster.ts';
 import { drawFaults, drawQuiet } from '../draw-plan.ts';
 import { Faults } from '../faults.ts';
@@ -49,7 +50,7 @@ export const MEMORY_STORIES: readonly Story[] = [
 ];
 
 function bulkStory(name: string, kinds: readonly FaultKind[]): Story {
-  return variant({ plan: drawQuiet, script: tellWork }, name, TINY, (draw) => ({
+  return variant({ plan: drawQuiet, script: workWithSpillOnDisks }, name, TINY, (draw) => ({
     clients: ['bulk'],
     workMs: 3000,
     thinkMs: 100,
@@ -57,6 +58,11 @@ function bulkStory(name: string, kinds: readonly FaultKind[]): Story {
     trailingBytes: 512,
     faults: drawFaults(draw, kinds, { count: 6, untilMs: 3000, longestMs: 300 }),
   }));
+}
+
+function workWithSpillOnDisks(cluster: Cluster, states: States): Promise<void> {
+  keepSpillOnDisks(cluster);
+  return tellWork(cluster, states);
 }
 
 function workWithinLimits(cluster: Cluster, states: States): Promise<void> {

@@ -56,6 +56,10 @@ export const EXPECTED_COUNTS: readonly ExpectedCounts[] = [
     stories: 'manage,manage/backups,manage/races,manage/guards,manage/copied-files,manage/witness',
     some: ['fault ', 'guards met', 'restores side by side'],
   },
+  {
+    stories: 'checkpoints/spilled',
+    some: ['checkpoints: WAL in the temporary file', 'checkpoints: interrupted'],
+  },
   { stories: 'memory/bulk', some: ['bulk change done', 'bulk read done', 'fault power'] },
   {
     stories: 'objects/',

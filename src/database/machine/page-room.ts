@@ -93,7 +93,7 @@ export class PageRoom {
   /** Call it at the beginning of the transaction. `logBytes` of its entries must be taken anew. */
   becomeWaiting(logBytes: number): void {
     const state = this.#state;
-    const pagesBytes = this.#pages.diskBytes(this.#parts.memoryBytes) + LEFT_BY_LEADER_BYTES;
+    const pagesBytes = this.#pages.diskBytes + LEFT_BY_LEADER_BYTES;
     const neededBytes = logBytes + (state.kind === 'waiting' ? state.neededBytes : pagesBytes);
     this.#state = { kind: 'waiting', neededBytes, lackingBytes: 0 };
     this.#pages.clear();

@@ -1,11 +1,9 @@
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import { BodyReader } from '../../sqlite/pages/body.ts';
+import { FRAME_BYTES } from '../../sqlite/pages/sqlite-wal.ts';
 
 /** A transaction up to this size asks for no room. A node takes writes only with that much free. */
 export const SMALL_TRANSACTION_BYTES = 16_777_216;
-
-/** This part of a database's memory holds changed pages. The rest is kept free. */
-const CHANGED_SHARE = 3 / 4;
 
 /** Counts the pages of a transaction, and says what they take of a disk. Nothing here does I/O. */
 export class ChangedPages {
@@ -31,12 +29,10 @@ export class ChangedPages {
   }
 
   /**
-   * Returns the most that the pages take until their checkpoint has ended. A checkpoint writes each
-   * page once. Before that, an old page that leaves the memory waits in the temporary file.
+   * What the pages take until their checkpoint has ended: a new page its place in `main.db`, and an
+   * old one a frame of the WAL. A page that leaves the memory goes to that room early.
    */
-  diskBytes(memoryBytes: number): number {
-    const allBytes = this.count * PAGE_BYTES;
-    const beyondMemoryBytes = Math.max(0, allBytes - CHANGED_SHARE * memoryBytes);
-    return allBytes + Math.min(beyondMemoryBytes, this.#oldPages * PAGE_BYTES);
+  get diskBytes(): number {
+    return this.#newPages * PAGE_BYTES + this.#oldPages * FRAME_BYTES;
   }
 }

@@ -39,8 +39,8 @@ export interface LiveFile {
 }
 
 /**
- * Writes the changed pages to the new WAL file `log`, and returns the new page checksums. `changed`
- * must list the page numbers in ascending order.
+ * Writes the changed pages to the new WAL file `log`, and returns the new page checksums. `numbers`
+ * is the result of `overwrittenPages`, in any order that begins with page 1.
  *
  * If the database has grown, the added pages are appended directly to `main.db` instead. That is
  * safe because no reader uses that part of the file yet. Those that `tail` has are only synced.
@@ -48,13 +48,12 @@ export interface LiveFile {
 export function* writeChanges(
   log: PieceWriter,
   { pages, stamp }: NextState,
-  changed: readonly number[],
+  numbers: readonly number[],
   { main, sums, tail }: LiveFile & { readonly tail: FileTail },
 ): Task<PageSums> {
   const common = Math.min(sums.pageCount, pages.pageCount);
   const next = yield* copySums(sums, common, log.clock);
   const wal = new WalWriter(log, stamp);
-  const numbers = overwrittenPages(changed, common);
   for (const page of numbers) {
     pages.read(page, wal.page, 0);
     next.set(page, pageChecksum(wal.page));

@@ -58,6 +58,11 @@ export class FileTail {
     this.#clear();
   }
 
+  /** Lets `trim` give back the pages that the running checkpoint cuts off. */
+  discardCutPages(): void {
+    this.#end = Math.max(this.#end, this.#opened.size());
+  }
+
   /** Whether `page` may be written now. */
   accepts(page: number): boolean {
     const { pageCount } = this.#sums;

@@ -52,7 +52,8 @@ export class PageFrames {
   readonly holders: Set<FrameHolder> = new Set();
   /** The most that `bytes` has been. */
   peakBytes = 0;
-  readonly #limit: number;
+  /** The number of frames beyond which pages leave the memory. */
+  readonly limit: number;
   readonly #batch: number;
   readonly #free: number[] = [];
   /** The first frame that was never used, and so takes no memory. */
@@ -61,8 +62,8 @@ export class PageFrames {
   #takes = 0;
 
   constructor(bytesMax: number, memory: SharedArrayBuffer = reserve()) {
-    this.#limit = Math.floor(bytesMax / PAGE_BYTES);
-    this.#batch = Math.min(BATCH.framesMax, Math.ceil(this.#limit * BATCH.share));
+    this.limit = Math.floor(bytesMax / PAGE_BYTES);
+    this.#batch = Math.min(BATCH.framesMax, Math.ceil(this.limit * BATCH.share));
     this.share = { bytes: viewOf(memory) };
   }
 
@@ -79,7 +80,7 @@ export class PageFrames {
   /** Returns a frame with any content. Each holder may be asked to shed, the caller too. */
   take(): number {
     this.#takes++;
-    const excess = this.#end - this.#limit;
+    const excess = this.#end - this.limit;
     if (this.#free.length === 0 && excess >= 0 && excess % this.#batch === 0) this.#makeRoom();
     return this.#free.pop() ?? this.#add();
   }

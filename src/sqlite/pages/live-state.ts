@@ -11,6 +11,7 @@ import { PageSums } from './page-sums.ts';
 import { PieceWriter } from './piece-writer.ts';
 import { ReadAhead } from './read-ahead.ts';
 import type { Recovered } from './recovery.ts';
+import type { SpillLoan } from './spill-loan.ts';
 import type { StateDirectory } from './state-directory.ts';
 import { hasIncrements, type StateHead } from './state-head.ts';
 import type { StateFileContent } from './state-increments.ts';
@@ -23,6 +24,9 @@ import { StoredPages } from './stored-pages.ts';
  * keeping one unused page counts as this many page writes.
  */
 const UNUSED_WEIGHT = 4;
+
+/** Spilled pages are copied once more only if the disk has this many times the room for that. */
+const AMPLE_ROOM = 2;
 
 /** The file that each kind of checkpoint writes. It has a temporary name until it is complete. */
 const TARGETS = { log: 'main.db-wal', whole: 'main.db', none: null } as const;
@@ -69,6 +73,8 @@ export class LiveState implements BaseFile {
   #main: DiskFile | null = null;
   #pages: StoredPages | null = null;
   #unfinished: Unfinished | null = null;
+  /** Set for as long as a crash can leave the temporary file of pages as `main.db-wal`. */
+  #loan: SpillLoan | null = null;
   /** Whether `commit` is running. */
   #isCommitting = false;
   /** The head of `main.state`, if the next checkpoint may append to that file. */
@@ -127,13 +133,23 @@ export class LiveState implements BaseFile {
     };
   }
 
-  /** Writes and commits a checkpoint. `vacate` moves the pages that are in its way. */
-  *commit(change: Change, vacate: VacateTail): Task<void> {
-    const kind = this.#chooseKind(change);
+  /** Returns the pages that the WAL of `change` would have. */
+  overwrittenBy({ pages, changed }: Change): number[] {
+    return overwrittenPages(changed ?? [], Math.min(this.pageCount, pages.pageCount));
+  }
+
+  /**
+   * Writes and commits a checkpoint. `vacate` moves the pages that are in its way. It may take the
+   * `offer` for its WAL.
+   */
+  *commit(change: Change, vacate: VacateTail, offer: SpillLoan | null): Task<void> {
+    const kind = this.#chooseKind(change, offer);
     this.#isCommitting = true;
     try {
       if (kind !== 'none') yield* vacate(kind === 'whole' ? 'all' : 'other versions');
-      yield* this.#write(change, kind, () => {});
+      const file = kind === 'log' && offer !== null ? this.#borrow(change, offer) : null;
+      if (file === null || offer === null) yield* this.#write(change, kind, () => {});
+      else yield* this.#writeOnLoan(change, file, offer);
     } catch (error) {
       this.tail.distrust();
       throw error;
@@ -170,9 +186,35 @@ export class LiveState implements BaseFile {
   *#write(change: Change, kind: keyof typeof TARGETS, onReplaced: () => void): Task<void> {
     const target = TARGETS[kind];
     const file = target === null ? null : this.#directory.create(`${target}.tmp`);
-    const fill = this.#writePages(file, change, kind);
+    const fill = this.#writePages(
+      file,
+      change,
+      kind === 'log' ? this.overwrittenBy(change) : 'all',
+    );
     const present = kind === 'whole' ? null : this.#appendableFor(change);
     yield* this.#commit({ kind, file, mark: change.mark, fill, present }, onReplaced);
+  }
+
+  /** Opens the offered file as the new WAL. Returns null if the WAL gets a file of its own. */
+  #borrow(change: Change, offer: SpillLoan): DiskFile | null {
+    const walBytes = this.overwrittenBy(change).length * PAGE_BYTES;
+    if (!offer.isLarge && this.#hasAmpleRoom(walBytes)) return null;
+    return this.#directory.link(offer.path, 'main.db-wal.tmp');
+  }
+
+  *#writeOnLoan(change: Change, file: DiskFile, loan: SpillLoan): Task<void> {
+    const write = function* (this: LiveState): Task<PageSums> {
+      const numbers = yield* loan.begin(this.#directory.clock);
+      return yield* this.#writePages(file, change, numbers);
+    };
+    const { mark } = change;
+    const present = this.#appendableFor(change);
+    try {
+      yield* this.#commit({ kind: 'log', file, mark, fill: write.call(this), present }, () => {});
+    } finally {
+      if (this.#unfinished === null) loan.end();
+      else this.#loan = loan;
+    }
   }
 
   /** Reads all pages of a snapshot, which checks them. */
@@ -229,8 +271,11 @@ export class LiveState implements BaseFile {
     if (next.log !== null) yield* this.#moveLog(next.log, next.sums, main);
     yield* publishState(directory, next.head);
     directory.remove(['main.db-wal', 'main.db-shm']);
-    // A head is durable already. If a crash brings the removed files back, they change nothing.
-    if (!hasIncrements(next.head)) yield directory.synced();
+    // A head is durable already. If a crash brings the removed files back, they change nothing,
+    // unless the WAL has been overwritten since.
+    if (!hasIncrements(next.head) || this.#loan !== null) yield directory.synced();
+    this.#loan?.end();
+    this.#loan = null;
     next.log?.close();
     this.sums.adopt(next.sums, Math.min(this.pageCount, next.sums.pageCount));
     this.mark = next.mark;
@@ -277,7 +322,10 @@ export class LiveState implements BaseFile {
   }
 
   /** Chooses the kind of checkpoint that writes the fewest bytes. */
-  #chooseKind({ pages: { pageCount }, changed }: Change): keyof typeof TARGETS {
+  #chooseKind(
+    { pages: { pageCount }, changed }: Change,
+    offer: SpillLoan | null,
+  ): keyof typeof TARGETS {
     if (this.#main === null || this.pageCount === 0 || changed === null) return 'whole';
     if (changed.length === 0 && pageCount === this.pageCount) return 'none';
     // A WAL checkpoint writes each changed page twice, to the WAL and to main.db. Rewriting the
@@ -288,29 +336,40 @@ export class LiveState implements BaseFile {
     const unused = filePages - pageCount;
     const logCost = 2 * (changed.length - count) + UNUSED_WEIGHT * unused;
     if (logCost < pageCount + 2 * count) return 'log';
-    // The account has counted only the changed pages, and a rewrite can need more.
+    // The account has counted only the changed pages in memory, and a rewrite can need more.
     const { disk, path } = this.#directory;
     const wholeBytes = (pageCount + count) * PAGE_BYTES;
-    const isLarger = pageCount + count > changed.length - count;
-    return isLarger && accountOf(disk).freeBytes(path) < wholeBytes ? 'log' : 'whole';
+    if (pageCount + count <= changed.length - count - (offer?.count ?? 0)) return 'whole';
+    const fits =
+      offer === null
+        ? accountOf(disk).freeBytes(path) >= wholeBytes
+        : this.#hasAmpleRoom(wholeBytes);
+    if (fits) return 'whole';
+    this.tail.discardCutPages();
+    return 'log';
+  }
+
+  #hasAmpleRoom(bytes: number): boolean {
+    const { disk, path } = this.#directory;
+    return accountOf(disk).unpromisedBytes(path) >= AMPLE_ROOM * bytes;
   }
 
   /**
-   * Durably writes a checkpoint's pages to `file`, which is either a WAL or a new database file. In
-   * the case of a WAL, pages that extend the database are appended directly to `main.db` instead.
+   * Durably writes a checkpoint's pages to `file`: all to a new database file, or the given ones to
+   * a WAL. In that case, pages that extend the database are appended directly to `main.db`.
    */
   *#writePages(
     file: DiskFile | null,
-    { pages, changed }: Change,
-    kind: keyof typeof TARGETS,
+    { pages }: Change,
+    numbers: readonly number[] | 'all',
   ): Task<PageSums> {
     const main = this.#main;
     if (file === null) return this.sums;
     const writer = new PieceWriter(file, this.#directory.clock);
     const next = { pages, stamp: (this.sums.firstPage.stamp + 1) % 2 ** 32 };
     let sums = new PageSums();
-    if (kind === 'log' && main !== null) {
-      sums = yield* writeChanges(writer, next, changed ?? [], {
+    if (numbers !== 'all' && main !== null) {
+      sums = yield* writeChanges(writer, next, numbers, {
         main,
         sums: this.sums,
         tail: this.tail,
@@ -322,9 +381,10 @@ export class LiveState implements BaseFile {
     return sums;
   }
 
-  #appendableFor({ pages: { pageCount }, changed }: Change): AppendableState | null {
-    if (this.#head === null || this.mark === null || changed === null) return null;
-    const pages = overwrittenPages(changed, Math.min(this.pageCount, pageCount));
+  #appendableFor(change: Change): AppendableState | null {
+    if (this.#head === null || this.mark === null || change.changed === null) return null;
+    const { pageCount } = change.pages;
+    const pages = this.overwrittenBy(change);
     for (let page = this.pageCount + 1; page <= pageCount; page++) pages.push(page);
     return { head: this.#head, mark: this.mark, pages };
   }

@@ -142,6 +142,9 @@ test('MainFileReader shows threads a consistent state during checkpoints', async
       // Add more pages than the memory takes, so that the threads read them from the file's tail.
       if (count % 5 === 2 && count < 10)
         leader.write(`UPDATE account SET pad = pad || printf('%.*c', 2000, 'b') WHERE id > 600`);
+      // Replace more pages than that, so that the WAL moves those that the threads read.
+      if (count % 5 === 4)
+        leader.write(`UPDATE account SET pad = ${count % 7} || substr(pad, 2) WHERE id <= 250`);
       await leader.save();
     }
   } finally {

@@ -227,7 +227,7 @@ export class MainFile implements BaseFile {
       if (mark === null) return;
       this.#state.distrustStateFile();
       const change = { mark, pages: this, changed: name === 'main.db' ? null : [] };
-      yield* this.#state.commit(change, this.#vacateFor(versions, change));
+      yield* this.#state.commit(change, this.#vacateFor(versions, change), null);
       yield* this.#finish(versions);
     };
     this.#run(this.#change(rewrite.bind(this)), done);
@@ -286,7 +286,11 @@ export class MainFile implements BaseFile {
     yield* this.#preserve(versions, changed, pages.pageCount);
     room.onWritten(Math.max(0, cutBytes));
     const change = { mark, pages, changed };
-    yield* this.#state.commit(change, this.#vacateFor(versions, change));
+    const loan = versions.offerSpill({
+      pages: this.#state.overwrittenBy(change),
+      version: mark.index,
+    });
+    yield* this.#state.commit(change, this.#vacateFor(versions, change), loan);
     this.#unfinished = pages;
     yield* this.#finish(versions);
     return mark;

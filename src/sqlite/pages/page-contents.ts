@@ -4,8 +4,11 @@ import { FRAME, type SharedFrames, viewOf } from './frames.ts';
 import { pageChecksum } from './page-checksum.ts';
 import type { PageIndex } from './page-index.ts';
 import { SpillFile } from './spill-file.ts';
+import { FRAME_BYTES, FRAME_HEADER_BYTES, frameOffset } from './sqlite-wal.ts';
 
-const spilledPage = Buffer.allocUnsafeSlow(PAGE_BYTES);
+/** Reads of whole frames are adjacent, which lets `SpillFile` read ahead. */
+const spilledFrame = Buffer.allocUnsafeSlow(FRAME_BYTES);
+const spilledPage = spilledFrame.subarray(FRAME_HEADER_BYTES);
 
 /** The storage of page contents, in a form that can be posted to other threads. */
 export interface SharedContents {
@@ -16,13 +19,13 @@ export interface SharedContents {
 
 /**
  * Stores the contents of database pages in numbered slots, one page per slot. Each of the first
- * `memorySlots` slots has a frame while it is in use, and each of the rest has room in a
- * temporary file. That room stays unwritten while the content is in the tail of `main.db`. A
- * byte is addressed by its *position*: the slot number times 4096, plus the offset in the page.
+ * `memorySlots` slots has a frame while it is in use, and each of the rest has a place in a
+ * temporary file or in the tail of `main.db`. A byte is addressed by its *position*: the slot
+ * number times 4096, plus the offset in the page.
  */
 export class PageContents {
   readonly memorySlots: number;
-  /** The file for pages that do not fit in memory. Its first page is slot number `memorySlots`. */
+  /** The file for pages that do not fit in memory. */
   readonly spill: SpillFile;
   readonly #frames: { bytes: Buffer<SharedArrayBuffer> };
   readonly #index: PageIndex;
@@ -60,17 +63,21 @@ export class PageContents {
 
   /** The files are not synced, so only the checksum shows that the disk has lost a write. */
   #readSpilled(slot: number): Buffer {
-    const page = this.#index.tailPage(slot);
-    if (page !== 0) {
-      const isIntact = this.#readTail(page);
-      // Before its place is overwritten, a page moves to the temporary file.
-      const hasMoved = this.#index.tailPage(slot) === 0;
-      if (!hasMoved && isIntact) return spilledPage;
-      if (!hasMoved) throw changedOnDisk('the end of main.db');
+    const index = this.#index;
+    for (;;) {
+      const page = index.tailPage(slot);
+      const place = index.place(slot);
+      const isIntact = page === 0 ? this.#readPlace(place, index.sum(slot)) : this.#readTail(page);
+      // Before its place is overwritten or cut off, a page moves to another.
+      if (index.tailPage(slot) !== page || index.place(slot) !== place) continue;
+      if (isIntact) return spilledPage;
+      throw changedOnDisk(page === 0 ? 'its temporary file' : 'the end of main.db');
     }
-    this.spill.read((slot - this.memorySlots) * PAGE_BYTES, PAGE_BYTES, spilledPage, 0);
-    if (pageChecksum(spilledPage) === this.#index.sum(slot)) return spilledPage;
-    throw changedOnDisk('its temporary file');
+  }
+
+  #readPlace(place: number, sum: number): boolean {
+    this.spill.read(frameOffset(place), FRAME_BYTES, spilledFrame, 0);
+    return pageChecksum(spilledPage) === sum;
   }
 
   #readTail(page: number): boolean {

@@ -8,8 +8,8 @@
  * slot, which points to the slot of the next older version.
  *
  * Two rules make reading without locks safe. A record is fully written before `Atomics.store` adds
- * it to a list. A record that is removed from its list stays unchanged until no reader can be using
- * it (`quarantine.ts`).
+ * it to a list. A record that is removed from its list keeps its content until no reader can be
+ * using it (`quarantine.ts`).
  */
 
 import { assert } from '../../base/pure/assert.ts';
@@ -26,8 +26,8 @@ const SLOTS_MAX = 2 ** 25;
  * - double: a database version that is in use and still needs this page content
  * - int32: the slot (storage location) of the page's next older version
  * - int32: the page number
- * - int32: 1 if this page content is also in the database file, plus twice the page number if the
- *   content is in the tail of that file (`file-tail.ts`)
+ * - int32: the flags `SAVED` and `IN_TAIL`, and above them the page number in the tail
+ *   (`file-tail.ts`) or the place in the temporary file (`spill-places.ts`), if it is on the disk
  * - int32: the frame that holds the content, or its checksum if that is on the disk
  */
 const RECORD_BYTES = 32;
@@ -38,6 +38,12 @@ const OLDER = 4;
 const PAGE = 5;
 const STORED = 6;
 const FRAME = 7;
+
+/** The page content is also in the database file. */
+const SAVED = 1;
+/** The content is in the tail of that file. */
+const IN_TAIL = 2;
+const FLAG_BITS = 2;
 
 /** The shared buffers of a page index, which can be posted to other threads. */
 export interface SharedIndex {
@@ -100,7 +106,14 @@ export class PageIndex {
 
   /** The page whose place in the tail of `main.db` has the content of `slot`, or 0. */
   tailPage(slot: number): number {
-    return Atomics.load(this.#integers, slot * INTEGERS + STORED) >>> 1;
+    const stored = Atomics.load(this.#integers, slot * INTEGERS + STORED);
+    return (stored & IN_TAIL) === 0 ? 0 : stored >>> FLAG_BITS;
+  }
+
+  /** The place of the temporary file that has the content of `slot`, or 0. */
+  place(slot: number): number {
+    const stored = Atomics.load(this.#integers, slot * INTEGERS + STORED);
+    return (stored & IN_TAIL) === 0 ? stored >>> FLAG_BITS : 0;
   }
 
   /** The checksum of a slot that is not in memory. */
@@ -115,7 +128,12 @@ export class PageIndex {
   }
 
   setTailPage(slot: number, page: number): void {
-    Atomics.store(this.#integers, slot * INTEGERS + STORED, 2 * page + Number(this.isSaved(slot)));
+    this.#setStored(slot, (page << FLAG_BITS) | IN_TAIL);
+  }
+
+  /** Replaces the slot's page in the tail, if it has one. */
+  setPlace(slot: number, place: number): void {
+    this.#setStored(slot, place << FLAG_BITS);
   }
 
   /** Call it after `setPage`. */
@@ -138,12 +156,12 @@ export class PageIndex {
 
   /** Whether the page version in `slot` is also stored in main.db. */
   isSaved(slot: number): boolean {
-    return ((this.#integers[slot * INTEGERS + STORED] ?? 0) & 1) === 1;
+    return ((this.#integers[slot * INTEGERS + STORED] ?? 0) & SAVED) !== 0;
   }
 
   setSaved(slot: number, saved: boolean): void {
     const at = slot * INTEGERS + STORED;
-    this.#integers[at] = ((this.#integers[at] ?? 0) & ~1) | Number(saved);
+    this.#integers[at] = ((this.#integers[at] ?? 0) & ~SAVED) | (saved ? SAVED : 0);
   }
 
   /**
@@ -197,6 +215,11 @@ export class PageIndex {
     this.setRetainingPin(by, this.retainingPin(slot));
     this.setSaved(by, this.isSaved(slot));
     this.#redirect(slot, by);
+  }
+
+  #setStored(slot: number, where: number): void {
+    const stored = where | (this.isSaved(slot) ? SAVED : 0);
+    Atomics.store(this.#integers, slot * INTEGERS + STORED, stored);
   }
 
   #describe(slot: number, version: number, older: number): void {

@@ -10,10 +10,11 @@ import { assert } from '../../base/pure/assert.ts';
 import { hasCode, QuorliteError } from '../../base/pure/errors.ts';
 import { type BaseFile, PAGE_BYTES } from './base-file.ts';
 import type { FileTail } from './file-tail.ts';
+import { PAGE_COUNT_AT } from './first-page.ts';
 import { FIRST_FRAME, FRAME, type FrameHolder, type PageFrames } from './frames.ts';
-import { pageChecksum } from './page-checksum.ts';
 import { PageContents, pagesClosed, type SharedContents } from './page-contents.ts';
 import type { PageIndex } from './page-index.ts';
+import { RUN_PAGES, SpillPlaces } from './spill-places.ts';
 
 /** Slot 0 means none. Starting here, all memory slots fit into as many frames. */
 const FIRST_SLOT = FIRST_FRAME;
@@ -30,8 +31,10 @@ const CACHED = 1 / 16;
 /** While free memory is low, pages are evicted once per this many allocations. */
 const TAKES_PER_EVICTION = 16;
 
-/** Pages for adjacent places of a file are gathered here, and written with one call. */
-const gathered = Buffer.allocUnsafeSlow(TAKES_PER_EVICTION * PAGE_BYTES);
+/** Pages for adjacent places of the tail are gathered here, and written with one call. */
+const gathered = Buffer.allocUnsafeSlow(RUN_PAGES * PAGE_BYTES);
+
+const integer = Buffer.alloc(4);
 
 /**
  * A file shrinks by at most this many bytes at a time. Truncation blocks the thread,
@@ -83,17 +86,18 @@ export class Slots implements FrameHolder {
   readonly frames: PageFrames;
   readonly share: SharedContents;
   readonly contents: PageContents;
+  readonly places: SpillPlaces;
   readonly #index: PageIndex;
   readonly #owner: SlotsOwner;
   readonly #tail: FileTail | undefined;
   readonly #freeBytes: () => number;
   /** Free slots in memory. The most recently freed is reused first. */
   readonly #freeMemory: number[] = [];
-  /** Free slots in the temporary file. */
+  /** Free slots for pages on the disk. */
   readonly #freeSpill: number[] = [];
   /** The first memory slot that has never been used. */
   #memoryEnd: number = FIRST_SLOT;
-  /** The first slot after the used part of the temporary file. */
+  /** The first slot after those for pages on the disk. */
   #spillEnd: number;
   /** One "recently used" flag per memory slot, for the clock page replacement algorithm. */
   readonly #recent: Uint8Array;
@@ -111,6 +115,7 @@ export class Slots implements FrameHolder {
     this.share = { frames: frames.share, memorySlots, spillPath };
     this.contents = new PageContents(this.share, index, options.base);
     this.contents.spill.remove();
+    this.places = new SpillPlaces(this.contents, index);
     this.#index = index;
     this.#owner = owner;
     this.#tail = options.tail;
@@ -172,7 +177,7 @@ export class Slots implements FrameHolder {
     this.#freeFrame(slot);
     if (this.isMemory(slot)) this.#freeMemory.push(slot);
     else {
-      this.#leaveTail(slot);
+      this.#leaveDisk(slot);
       this.#freeSpill.push(slot);
     }
     if (this.#freeSpill.length > 0 && this.spilled === 0) {
@@ -183,19 +188,16 @@ export class Slots implements FrameHolder {
 
   /** Truncates up to `TRIM_BYTES` of unused space from each file. False if they have none. */
   trim(): boolean {
-    const length = (this.#spillEnd - this.contents.memorySlots) * PAGE_BYTES;
     const isTailCut = this.#tail?.trim(TRIM_BYTES) === true;
-    return this.contents.spill.trim(length, TRIM_BYTES) || isTailCut;
+    return this.places.trim(TRIM_BYTES) || isTailCut;
   }
 
   /** Moves the page in that place of the tail to the temporary file, unless its slot is `kept`. */
   vacateTail(page: number, kept: number): void {
     const slot = this.#tail?.ownerOf(page) ?? 0;
     if (slot === 0 || slot === kept) return;
-    const { contents } = this;
-    contents.read(slot * PAGE_BYTES, PAGE_BYTES, gathered, 0);
-    contents.spill.write((slot - contents.memorySlots) * PAGE_BYTES, PAGE_BYTES, gathered, 0);
-    this.#leaveTail(slot);
+    this.places.own(this.places.write([slot]).firstPlace, slot);
+    this.#tail?.release(page, slot);
   }
 
   /**
@@ -209,6 +211,12 @@ export class Slots implements FrameHolder {
   /** Returns the number of the page stored in `slot`. */
   pageIn(slot: number): number {
     return this.#index.page(slot);
+  }
+
+  /** Reads the page count from the header of page 1, which is stored in `slot`. */
+  pageCountIn(slot: number): number {
+    this.contents.read(slot * PAGE_BYTES + PAGE_COUNT_AT, integer.length, integer, 0);
+    return integer.readUInt32BE();
   }
 
   isMemory(slot: number): boolean {
@@ -255,7 +263,7 @@ export class Slots implements FrameHolder {
     this.#isClosed = true;
     this.frames.holders.delete(this);
     for (let slot = FIRST_SLOT; slot < this.#memoryEnd; slot++) this.#freeFrame(slot);
-    for (let slot = this.contents.memorySlots; slot < this.#spillEnd; slot++) this.#leaveTail(slot);
+    for (let slot = this.contents.memorySlots; slot < this.#spillEnd; slot++) this.#leaveDisk(slot);
     this.contents.spill.remove();
     try {
       this.#tail?.trim(Infinity);
@@ -265,10 +273,10 @@ export class Slots implements FrameHolder {
     }
   }
 
-  #leaveTail(slot: number): void {
+  #leaveDisk(slot: number): void {
     const page = this.#index.tailPage(slot);
-    if (page === 0) return;
-    this.#index.setTailPage(slot, 0);
+    if (page === 0) return this.places.release(slot);
+    this.#index.setPlace(slot, 0);
     this.#tail?.release(page, slot);
   }
 
@@ -320,8 +328,7 @@ export class Slots implements FrameHolder {
     // Pages are mostly read back in ascending order.
     const sorted = [...victims].sort((a, b) => this.pageIn(a) - this.pageIn(b));
     const rest = this.#tail === undefined ? sorted : this.#spillNewPages(this.#tail, sorted);
-    while (rest.length > 0)
-      this.#spill(rest.splice(0, this.#freeSpill.length > 0 ? 1 : TAKES_PER_EVICTION));
+    while (rest.length > 0) this.#spill(rest.splice(0, this.places.runPages));
     this.#owner.reclaim();
   }
 
@@ -336,7 +343,7 @@ export class Slots implements FrameHolder {
     };
     for (const slot of sorted) {
       const page = this.pageIn(slot);
-      if (page !== nextPage || run.length === TAKES_PER_EVICTION) endRun();
+      if (page !== nextPage || run.length === RUN_PAGES) endRun();
       if (tail.accepts(page)) run.push(slot);
       else rest.push(slot);
       nextPage = run.length > 0 ? page + 1 : 0;
@@ -356,8 +363,7 @@ export class Slots implements FrameHolder {
     }
     slots.forEach((from, at) => {
       const page = firstPage + at;
-      const to = this.#freeSpill.pop() ?? this.#spillEnd++;
-      this.#index.setPage(to, page);
+      const to = this.#takeDiskSlot(page);
       this.#index.setSum(to, tail.own(page, to));
       this.#index.setTailPage(to, page);
       this.#owner.onSpilled({ from, to });
@@ -365,19 +371,22 @@ export class Slots implements FrameHolder {
     return true;
   }
 
-  /** Moves one page into a gap of the temporary file, or else several to its end. */
+  /** Moves pages to adjacent places of the temporary file. */
   #spill(slots: readonly number[]): void {
-    const { contents } = this;
-    const first = this.#freeSpill.at(-1) ?? this.#spillEnd;
-    const bytes = this.#gather(slots);
-    contents.spill.write((first - contents.memorySlots) * PAGE_BYTES, bytes.length, bytes, 0);
-    if (this.#freeSpill.pop() === undefined) this.#spillEnd += slots.length;
-    slots.forEach((from, at) => {
-      this.#index.setPage(first + at, this.pageIn(from));
-      const content = bytes.subarray(at * PAGE_BYTES, (at + 1) * PAGE_BYTES);
-      this.#index.setSum(first + at, pageChecksum(content));
-      this.#owner.onSpilled({ from, to: first + at });
+    const { firstPlace, sums } = this.places.write(slots);
+    sums.forEach((sum, at) => {
+      const from = Number(slots[at]);
+      const to = this.#takeDiskSlot(this.pageIn(from));
+      this.#index.setSum(to, sum);
+      this.places.own(firstPlace + at, to);
+      this.#owner.onSpilled({ from, to });
     });
+  }
+
+  #takeDiskSlot(page: number): number {
+    const slot = this.#freeSpill.pop() ?? this.#spillEnd++;
+    this.#index.setPage(slot, page);
+    return slot;
   }
 
   /** Returns the contents of `slots`, which are valid until the next call. */

@@ -10,8 +10,8 @@ const ADJACENT_READS = 4;
 const AHEAD_BYTES = 65_536;
 
 /**
- * A temporary file for data that does not fit in memory. Nothing in it outlives the process, so it
- * is never synced. It is created by the first write and may be opened by path on any thread.
+ * A temporary file for data that does not fit in memory. Nothing in it outlives the process, so
+ * this class never syncs it. It is created by the first write, and any thread may open its path.
  */
 export class SpillFile {
   /**
@@ -20,7 +20,7 @@ export class SpillFile {
    * is opened, so other users may share its directory.
    */
   isPrivate = false;
-  readonly #path: string;
+  readonly path: string;
   #descriptor: number | null = null;
   /** It stays 0 on threads that only read. They cannot read ahead, since they see no changes. */
   #length = 0;
@@ -32,7 +32,7 @@ export class SpillFile {
   #aheadEnd = 0;
 
   constructor(path: string) {
-    this.#path = path;
+    this.path = path;
   }
 
   /** Reads up to `length` bytes from file offset `position` to offset `at` of the buffer `into`. */
@@ -61,11 +61,17 @@ export class SpillFile {
     this.#length = Math.max(this.#length, position + length);
   }
 
+  /** Says that another descriptor may extend the file to `length` bytes. */
+  expectLength(length: number): void {
+    this.#length = Math.max(this.#length, length);
+  }
+
   /** Shrinks the file toward `length` bytes, by at most `bytesMax`. Returns whether it has. */
   trim(length: number, bytesMax: number): boolean {
     const descriptor = this.#descriptor;
     if (descriptor === null || this.#length <= length) return false;
-    this.#length = Math.max(length, this.#length - bytesMax);
+    const { size } = this.#attempt('measure', () => fs.fstatSync(descriptor));
+    this.#length = Math.min(size, Math.max(length, size - bytesMax));
     this.#ahead = null;
     this.#aheadEnd = 0;
     this.#attempt('truncate', () => fs.ftruncateSync(descriptor, this.#length));
@@ -82,7 +88,7 @@ export class SpillFile {
   /** Removes the file, even if an earlier process created it. */
   remove(): void {
     this.close();
-    fs.rmSync(this.#path, { force: true });
+    fs.rmSync(this.path, { force: true });
   }
 
   #isAhead(start: number, end: number): boolean {
@@ -98,14 +104,14 @@ export class SpillFile {
   }
 
   #readFile(position: number, length: number, into: Uint8Array, at: number): number {
-    this.#descriptor ??= this.#attempt('open', () => fs.openSync(this.#path, 'r'));
+    this.#descriptor ??= this.#attempt('open', () => fs.openSync(this.path, 'r'));
     const descriptor = this.#descriptor;
     return this.#attempt('read', () => fs.readSync(descriptor, into, at, length, position));
   }
 
   #create(): number {
-    if (!this.isPrivate) return fs.openSync(this.#path, 'w+', 0o600);
-    const path = `${this.#path}-${randomUUID()}`;
+    if (!this.isPrivate) return fs.openSync(this.path, 'w+', 0o600);
+    const path = `${this.path}-${randomUUID()}`;
     const descriptor = fs.openSync(path, 'wx+', 0o600);
     fs.unlinkSync(path);
     return descriptor;
@@ -116,7 +122,7 @@ export class SpillFile {
       return act();
     } catch (error) {
       const isFull = isOutOfRoom(error);
-      const message = `Cannot ${what} the temporary file ${this.#path}: ${messageOf(error)}`;
+      const message = `Cannot ${what} the temporary file ${this.path}: ${messageOf(error)}`;
       throw new QuorliteError(isFull ? 'disk-full' : 'disk', message, { cause: error });
     }
   }

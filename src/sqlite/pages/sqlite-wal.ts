@@ -9,8 +9,12 @@ import { PAGE_BYTES } from './base-file.ts';
 import type { PieceWriter } from './piece-writer.ts';
 
 const HEADER_BYTES = 32;
-const FRAME_HEADER_BYTES = 24;
-const FRAME_BYTES = FRAME_HEADER_BYTES + PAGE_BYTES;
+
+/** What precedes the page in a frame. */
+export const FRAME_HEADER_BYTES = 24;
+
+/** What a page takes of a WAL. */
+export const FRAME_BYTES: number = FRAME_HEADER_BYTES + PAGE_BYTES;
 
 /** The WAL magic number that selects little-endian checksums. */
 const MAGIC = 0x377f0682;
@@ -106,6 +110,11 @@ export class WalReader {
     if (page !== 0) this.pageCount = this.#view.getUint32(WORD);
     return page;
   }
+}
+
+/** Returns where a frame begins in its file. The first frame has the number 0. */
+export function frameOffset(frame: number): number {
+  return HEADER_BYTES + frame * FRAME_BYTES;
 }
 
 /** Whether `file` is the WAL of the checkpoint identified by `stamp`. */

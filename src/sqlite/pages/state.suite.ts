@@ -138,6 +138,10 @@ export class RecordedVersions implements VersionedPages {
     assert.fail(`Page ${page} was never in the tail`);
   }
 
+  offerSpill(): null {
+    return null;
+  }
+
   checkpointed(version: number): void {
     this.onMain = version;
     this.preserved.clear();

@@ -1,6 +1,7 @@
 import type { Cancellation } from '../../base/disk/hash-file.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { BaseFile } from './base-file.ts';
+import type { SpillLoan, WalContent } from './spill-loan.ts';
 
 /** A database version that stays readable until `release` is called. */
 export interface PinnedVersion {
@@ -24,6 +25,8 @@ export interface VersionedPages {
   preserve(page: number): void;
   /** Frees the place of `page` in the tail of `main.db`, unless it has the page as of `kept`. */
   vacateTail(page: number, kept: number | 'none'): void;
+  /** Returns the temporary file as room for a WAL, or null if that would save none. */
+  offerSpill(wal: WalContent): SpillLoan | null;
   /** Reports that `main.db` now contains every page as of `version`, which must be pinned. */
   checkpointed(version: number): void;
   /** Discards all versions. Call it after a snapshot has replaced `main.db`. */

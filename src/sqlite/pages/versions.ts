@@ -5,7 +5,6 @@ import { type BaseFile, DamagedPage, PAGE_BYTES } from './base-file.ts';
 import { BodyReader, isBody } from './body.ts';
 import { CutPages } from './cut-pages.ts';
 import { Draft } from './draft.ts';
-import { PAGE_COUNT_AT } from './first-page.ts';
 import { PageFrames } from './frames.ts';
 import type { SharedContents } from './page-contents.ts';
 import { PAGES_MAX, PageIndex, type SharedIndex, makeIndex } from './page-index.ts';
@@ -17,6 +16,7 @@ import type { RecentCommits } from './recent-commits.ts';
 import { RewrittenPages } from './rewritten-pages.ts';
 import { WRITER_SETTINGS } from './settings.ts';
 import { type SlotMove, Slots } from './slots.ts';
+import { SpillLoan, type WalContent } from './spill-loan.ts';
 import type { PageUsage, PageVersionsOptions } from './versions-options.ts';
 import { WriterFile } from './writer-file.ts';
 
@@ -75,7 +75,6 @@ export class PageVersions {
   readonly #cut = new CutPages();
   /** Pages of `main.db` that are being overwritten with a newer version. */
   readonly #overwritten = new Set<number>();
-  readonly #integer = Buffer.alloc(4);
   /** Number of snapshots that `keep` has returned and that have not been released. */
   #keptCount = 0;
   /**
@@ -196,7 +195,7 @@ export class PageVersions {
         reader.apply(this.#slots.bytes, start);
       }
       const first = draft.slotOf(1);
-      if (first !== 0 && this.#pageCountIn(first) > PAGES_MAX) throw malformed();
+      if (first !== 0 && this.#slots.pageCountIn(first) > PAGES_MAX) throw malformed();
     } catch (error) {
       draft.restart(this.pageCount);
       throw error;
@@ -365,6 +364,11 @@ export class PageVersions {
     this.#slots.vacateTail(page, kept === 'none' ? 0 : this.#index.find(page, kept));
   }
 
+  /** See `VersionedPages.offerSpill`. */
+  offerSpill(wal: WalContent): SpillLoan | null {
+    return SpillLoan.offer(this.#slots, this.#index, wal);
+  }
+
   /**
    * Called when a checkpoint has written all changes up to `version` to `main.db`. The written
    * pages may then be evicted from memory.
@@ -450,17 +454,12 @@ export class PageVersions {
     release((page, slot) => {
       this.rewritten.beforeChange(page);
       this.#index.link(slot, version);
+      this.rewritten.afterChange(page);
       pages.push(page);
-      if (page === 1) pageCount = this.#pageCountIn(slot);
+      if (page === 1) pageCount = this.#slots.pageCountIn(slot);
     });
     this.#entries.push({ version, pageCount, pages });
     if (pages.length > 0) this.lastWrite = Math.max(this.lastWrite, version);
-  }
-
-  /** Reads the page count from the header of page 1, which is stored in `slot`. */
-  #pageCountIn(slot: number): number {
-    this.#slots.contents.read(slot * PAGE_BYTES + PAGE_COUNT_AT, 4, this.#integer, 0);
-    return this.#integer.readUInt32BE();
   }
 
   #reclaim(): void {
@@ -485,11 +484,14 @@ export class PageVersions {
   }
 
   #onSpilled({ from, to }: SlotMove): void {
-    if (this.#draft.slotOf(this.#index.page(from)) === from) {
+    const page = this.#index.page(from);
+    if (this.#draft.slotOf(page) === from) {
       this.#draft.onSpilled({ from, to });
       return;
     }
+    this.rewritten.beforeChange(page);
     this.#index.replace(from, to);
+    this.rewritten.afterChange(page);
     this.#pruner.retire(from);
   }
 }
