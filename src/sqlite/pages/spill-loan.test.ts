@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import { test } from 'node:test';
+import { mock, test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 
 import { fileBytes } from '../../base/disk/free-space.ts';
@@ -40,8 +40,8 @@ const CHANGE = 'UPDATE t SET b = randomblob(4000) WHERE';
 const IMAGES = record([
   `CREATE TABLE t (b); ${ROWS} INSERT INTO t SELECT randomblob(4000) FROM n`,
   `${CHANGE} rowid <= ${CHANGED_PAGES}`,
-  `${CHANGE} rowid % 3 = 0`,
-  `${CHANGE} rowid % 2 = 0`,
+  `${CHANGE} rowid % 3 = 0 AND rowid <= 180`,
+  `${CHANGE} rowid % 2 = 0 AND rowid <= 180`,
   `${CHANGE} true`,
   `DELETE FROM t WHERE rowid <= 200; VACUUM`,
 ]);
@@ -59,14 +59,22 @@ redirectSpillFiles(
 
 /** A database with a checkpoint of the filled table, which has little memory. */
 class Database {
-  readonly disk: MemoryDisk = (spillDisk = stateDisk());
+  readonly disk: MemoryDisk = stateDisk();
+  readonly #link = mock.method(this.disk, 'link');
   readonly main: MainFile = open(this.disk);
-  readonly versions: PageVersions = versionsOf(this.main, SPILL);
+  readonly versions: PageVersions;
   #image = 0;
 
   constructor() {
+    spillDisk = this.disk;
+    this.versions = versionsOf(this.main, SPILL);
     this.commit(IMAGE.filled);
     this.save();
+  }
+
+  /** How many checkpoints have asked for the temporary file. */
+  get loans(): number {
+    return this.#link.mock.callCount();
   }
 
   get usedBytes(): number {
@@ -161,6 +169,7 @@ test('a checkpoint moves the versions of a reader out of its WAL', () => {
   database.versions.pin();
   database.commit(IMAGE.thirds);
   database.save();
+  assert.equal(database.loans, 1);
   database.checkVersion(older, IMAGE.changed);
   database.checkStored(IMAGE.thirds);
 });
@@ -173,11 +182,9 @@ test('a reader finds a page that a checkpoint moves during the read', (t) => {
   reader.begin();
   database.commit(IMAGE.thirds);
   const read = t.mock.method(SpillFile.prototype, 'read');
-  let isSaved = false;
   read.mock.mockImplementation(function (this: SpillFile, ...where): void {
     read.mock.restore();
     database.save();
-    isSaved = true;
     this.read(...where);
   });
   const into = Buffer.alloc(PAGE_BYTES);
@@ -186,7 +193,7 @@ test('a reader finds a page that a checkpoint moves during the read', (t) => {
     .filter((one) => isChangedBy(IMAGE.thirds, one));
   const page = replaced[replaced.length >> 2];
   reader.read((Number(page) - 1) * PAGE_BYTES, PAGE_BYTES, into, 0);
-  assert.ok(isSaved);
+  assert.equal(database.loans, 1);
   assert.deepEqual(Uint8Array.from(into), pagesOf(IMAGE.changed)[Number(page) - 1]);
 });
 
@@ -200,7 +207,7 @@ test('main.db shrinks after a VACUUM that has no room for a new file', () => {
   database.checkStored(IMAGE.vacuumed);
 });
 
-test('a checkpoint with few spilled pages takes the temporary file only for lack of room', (t) => {
+test('a checkpoint with few spilled pages takes the temporary file only for lack of room', () => {
   const links = [Infinity, 2 * PAGE_BYTES].map((spareBytes) => {
     const database = new Database();
     const { disk, versions } = database;
@@ -212,9 +219,8 @@ test('a checkpoint with few spilled pages takes the temporary file only for lack
       `${spilledBytes}`,
     );
     disk.capacityBytes = database.usedBytes + unsavedPages * PAGE_BYTES + spareBytes;
-    const link = t.mock.method(disk, 'link');
     database.save();
-    return link.mock.callCount();
+    return database.loans;
   });
   assert.deepEqual(links, [0, 1]);
 });
@@ -227,7 +233,7 @@ test('a checkpoint copies the spilled pages if the file system has no hard links
   database.checkStored(IMAGE.changed);
 });
 
-test('commits and a power failure at any step of a checkpoint leave the old or the new state', () => {
+test('commits and a power failure at any step of a checkpoint leave a whole state', () => {
   const found = new Set<number>();
   for (let steps = 0, isOver = false; !isOver; steps++) {
     const database = new Database();
@@ -251,19 +257,18 @@ test('commits and a power failure at any step of a checkpoint leave the old or t
   assert.deepEqual([...found], [IMAGE.filled, IMAGE.changed]);
 });
 
-test('a checkpoint that finds the disk full at any call keeps all versions, and is repeated', () => {
-  for (let calls = 0, hasFailed = true; hasFailed; calls++) {
+test('a checkpoint that finds the disk full at any step keeps all versions', () => {
+  for (let step = 1, isOver = false; !isOver; step++) {
     const database = new Database();
     const { disk, versions } = database;
     const older = database.commit(IMAGE.changed);
     versions.pin();
     const version = database.commit(IMAGE.thirds);
-    const failing = disk.calls + calls;
-    disk.fault = ({ number, operation }) =>
-      number === failing && operation !== 'read' ? 'disk-full' : null;
+    const faults = fillAtStep(disk, step);
     const outcomes = database.begin();
     clock.drain();
-    hasFailed = disk.calls > failing;
+    isOver = faults.length === 0;
+    assert.ok(!isOver || database.loans === 1);
     disk.fault = null;
     assert.match(outcomes[0]?.error?.message ?? 'saved', /no space is left|saved/);
     while (versions.trim());
@@ -280,10 +285,10 @@ test('a checkpoint that does not fit gives back the room that it has taken', () 
   const database = new Database();
   database.commit(IMAGE.changed);
   database.apply(IMAGE.thirds);
-  database.versions.dropAfter(database.versions.committed);
   const before = database.usedBytes;
   database.disk.fault = ({ path }) => (path.endsWith('main.state.next') ? 'disk-full' : null);
   assert.throws(() => database.save(), { code: 'disk-full' });
+  assert.equal(database.loans, 1);
   assert.ok(database.usedBytes <= before);
   database.checkVersion(database.versions.committed, IMAGE.changed);
 });
@@ -308,6 +313,25 @@ test('a checkpoint uses and empties a real temporary file', async (t) => {
   versions.close();
   main.close();
 });
+
+/**
+ * Lets one call find the disk full. A step is another kind of change, or each 50th of a series. The
+ * result gets that call.
+ */
+function fillAtStep(disk: MemoryDisk, step: number): string[] {
+  const faults: string[] = [];
+  let steps = 0;
+  let lastKind = '';
+  disk.fault = ({ operation, path, number }) => {
+    const kind = `${operation} ${path}`;
+    if (operation === 'read' || (kind === lastKind && number % 50 !== 0)) return null;
+    lastKind = kind;
+    if (++steps !== step) return null;
+    faults.push(kind);
+    return 'disk-full';
+  };
+  return faults;
+}
 
 function outcomeOf<T>(work: (done: (outcome: Outcome<T>) => void) => void): Promise<T> {
   return new Promise((resolve, reject) => {

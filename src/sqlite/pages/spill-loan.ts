@@ -33,7 +33,8 @@ export class SpillLoan {
   readonly #index: PageIndex;
   readonly #wal: WalContent;
 
-  private constructor(slots: Slots, index: PageIndex, wal: WalContent) {
+  /** Use `offer`. */
+  constructor(slots: Slots, index: PageIndex, wal: WalContent) {
     this.#slots = slots;
     this.#index = index;
     this.#wal = wal;

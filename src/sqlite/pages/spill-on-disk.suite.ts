@@ -18,16 +18,18 @@ export function redirectSpillFiles(
   replace: Replace,
 ): void {
   replace(SpillFile.prototype, 'read', (read) => {
-    return function (this: SpillFile, position, length, into, at): void {
+    return function (this: SpillFile, ...given): void {
+      const [position, length, into, at] = given;
       const location = locate(this.path);
-      if (location === null) read.call(this, position, length, into, at);
+      if (location === null) read.apply(this, given);
       else open(location).read(into.subarray(at, at + length), position);
     };
   });
   replace(SpillFile.prototype, 'write', (write) => {
-    return function (this: SpillFile, position, length, from, at): void {
+    return function (this: SpillFile, ...given): void {
+      const [position, length, from, at] = given;
       const location = locate(this.path);
-      if (location === null) write.call(this, position, length, from, at);
+      if (location === null) write.apply(this, given);
       else open(location).write(from.subarray(at, at + length), position);
     };
   });

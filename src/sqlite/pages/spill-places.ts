@@ -2,7 +2,7 @@
  * The *places* of the temporary file. Place n lies where frame n of a WAL would, so a checkpoint
  * can make the start of the file its WAL (`spill-loan.ts`). Invariants:
  *
- * - A place has one owner, a slot of `slots.ts`. Place 0 has none, because a WAL begins with page 1.
+ * - A place has one owner, a slot of `slots.ts`. Place 0 is kept for page 1 of a WAL.
  * - A page moves only after its new place is written. Readers notice the move, and read again.
  * - A reserved place gets a page only by `move`, and is never cut off.
  */
