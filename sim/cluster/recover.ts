@@ -20,8 +20,8 @@ import type { World } from './world.ts';
 // A node loads this when it needs it, and the simulated time would not wait for the file.
 import '../../src/node/recovery/finish.ts';
 
-/** A node that stays behind for lack of room has about so much free space. */
-const NEARLY_FULL_BYTES = FREE_BYTES.temporary - 4 * 1_048_576;
+/** A disk that its data has filled has about so much free space. */
+const NEARLY_FULL_BYTES = FREE_BYTES.growth - 4 * 1_048_576;
 
 /** The options of the command. */
 type RecoverFlags = {

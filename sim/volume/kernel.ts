@@ -39,7 +39,6 @@ export const AMPLE: Pick<Answers, 'room' | 'space'> = {
     files: 1e15,
     local: 1e15,
     sqliteFiles: 1e15,
-    conversions: 1e15,
     rewrites: 1e15,
     changes: 1e15,
     deletions: 1e15,

@@ -53,7 +53,7 @@ test('a commit that does not fit is refused, is explained, and deletes no histor
       await run('sleep 1');
       const status = await quorlite(active, 'volume', 'status', '--json');
       const room = (JSON.parse(status) as VolumesStatus).volumes[0]?.room;
-      return room && Math.abs(room.bytes / MIB + 128 - mebibytes) < 6 ? room : null;
+      return room && Math.abs(room.bytes / MIB + 64 - mebibytes) < 6 ? room : null;
     });
 
   await sql('PRAGMA journal_mode = WAL; CREATE TABLE t (a); CREATE TABLE kept AS SELECT 7 AS a');
@@ -62,7 +62,7 @@ test('a commit that does not fit is refused, is explained, and deletes no histor
   await run('rm deleted; head -c 3M /dev/urandom > later; echo more > note');
 
   await step('a refused commit leaves the history of all nodes', async () => {
-    await leaveFree(390);
+    await leaveFree(358);
     await assert.rejects(sql(insertOf(200 * MIB)), FULL);
     for (const at of NODES) {
       await quorlite(at, 'volume', 'export', '--at', before, machines.path(at, 'past'));
@@ -88,7 +88,9 @@ test('a commit that does not fit is refused, is explained, and deletes no histor
   await step('the reported commit fits, also into a large database', async () => {
     await leaveFree(700);
     await sql(insertOf(140 * MIB));
-    const { largestCommits } = await leaveFree(146);
+    // The checkpoint of that commit must fit first.
+    await leaveFree(146);
+    const { largestCommits } = await leaveFree(114);
     const { addedBytes } = must(largestCommits, () => 'The status has no figure');
     await assert.rejects(sql(insertOf(1.5 * addedBytes)), FULL);
     await sql(insertOf(0.8 * addedBytes));
@@ -96,7 +98,7 @@ test('a commit that does not fit is refused, is explained, and deletes no histor
 
   await step('VACUUM is refused without room for the pages that it cuts off', async () => {
     await sql('PRAGMA secure_delete = OFF; DROP TABLE t');
-    await leaveFree(146);
+    await leaveFree(138);
     await assert.rejects(sql('VACUUM'), FULL);
   });
 

@@ -15,8 +15,8 @@ const test = volumeTests(import.meta.filename, 'sqlite3 -version; strace -V');
 const MEMORY_MIB = repetitions({ usual: 192, soak: 512 });
 const LARGE_ROWS = repetitions({ usual: 270, soak: 700 });
 
-/** A volume refuses files when less than 128 MiB are free. */
-const DISK_MIB = repetitions({ usual: 180, soak: 300 });
+/** A volume refuses files when less than 64 MiB are free. */
+const DISK_MIB = repetitions({ usual: 116, soak: 236 });
 
 async function oneMachine(flags: readonly string[] = []) {
   const machines = await Machines.make(1);

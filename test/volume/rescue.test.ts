@@ -39,6 +39,7 @@ test('copies that do not fit are refused, and the history and the undo stay', as
   await sh(home, 'rm from/more');
   await says(machines, `volume restore --volume v --at ${time}`);
   await says(machines, 'volume drop v');
+  await sh(home, 'fallocate -l 64M quorlite-data/filler');
   await says(machines, 'volume undrop v --as old', REFUSAL);
   await says(machines, 'volume undrop v');
   await says(machines, 'volume export back --volume v');

@@ -60,7 +60,7 @@ test('a node that release 0.8 has filled starts, and heals by itself', async () 
   await awaitHealing(site, writer);
 });
 
-/** A copy leaves 64 MiB free. */
+/** A node catches up if one copy fits above the mark of growth. */
 function roomForCopy(mebibytes: number): number {
   return (mebibytes + 64 + 8) * MIB;
 }

@@ -17,8 +17,8 @@ const MIB = 1_048_576;
 const NO_SPACE = /No space left/;
 const DATABASE = `sqlite3 app.db 'PRAGMA journal_mode = WAL; CREATE TABLE t AS SELECT 7 AS a'`;
 
-/** A volume refuses files when less than 128 MiB are free, so a test fills the difference. */
-const FREE_MIB = repetitions({ usual: 160, soak: 200 });
+/** A volume refuses files when less than 64 MiB are free, so a test fills the difference. */
+const FREE_MIB = repetitions({ usual: 96, soak: 136 });
 
 /** Gives each node a file system of its own. Returns the active machine. */
 function start(machines: Machines, count: number, flags: readonly string[] = []): Promise<number> {
@@ -68,7 +68,6 @@ test('deleting large files, small files or a database makes room on a full disk'
 
   await assert.rejects(sql(grow.repeat(100)), /database or disk is full/);
   assert.equal(await sql('PRAGMA integrity_check'), 'ok');
-  // SQLite has filled the disk beyond the reserve of plain files, so those may still lack room.
   await run(`rm app.db*; ${DATABASE}`);
   await sql(grow.repeat(2));
   assert.doesNotMatch(String(machines.programs[0]?.stderr), /was killed|unexpectedly/);
@@ -79,7 +78,7 @@ test('rows are deleted from SQLite files that have filled the disk, and make roo
   const run = shellOf(machines, await start(machines, 1));
   const insert = (bytes: number) => `INSERT INTO t VALUES (randomblob(${bytes}));`;
   await run(`${DATABASE}; sqlite3 b.db 'CREATE TABLE t (a); ${insert(1e6)}'`);
-  await leaveFree(machines, 0, 125);
+  await leaveFree(machines, 0, 93);
   using db = new DatabaseSync(machines.path(0, 'data', 'app.db'));
   db.exec('PRAGMA wal_autocheckpoint = 0');
   for (const bytes of [500_000, 50_000, 5000])
@@ -88,6 +87,23 @@ test('rows are deleted from SQLite files that have filled the disk, and make roo
     }, /database or disk is full/);
   db.exec(`DELETE FROM t WHERE rowid < 6; ${insert(1e6)}`);
   await run(`sqlite3 b.db 'DELETE FROM t; ${insert(5e5)}'`);
+});
+
+test('an undo stays on a full disk, and gives way to a write without a refusal', async () => {
+  await using machines = await Machines.make(2);
+  const active = await start(machines, 2);
+  const run = shellOf(machines, active);
+  const volume = (...words: string[]) => runHere(['volume', ...words, '--url', machines.url(0)]);
+  await sh(machines.path(0), 'mkdir from; head -c 40M /dev/urandom > from/large');
+  assert.equal((await volume('create', 'other', '--from', machines.path(0, 'from'))).code, 0);
+  assert.equal((await volume('drop', 'other')).code, 0);
+  const follower = 1 - active;
+  await leaveFree(machines, follower, 74);
+  await run('head -c 2M /dev/urandom > fits');
+  assert.ok((await metricOf(machines, follower, 'history_bytes')) >= 40 * MIB);
+  await run('head -c 30M /dev/urandom > large');
+  assert.ok((await metricOf(machines, follower, 'history_bytes')) < 40 * MIB);
+  assert.ok((await metricOf(machines, active, 'history_bytes')) >= 40 * MIB);
 });
 
 test('files and volumes are deleted on a disk without a free byte', async () => {
@@ -118,7 +134,7 @@ test('sparse files, conversions and large commits get ENOSPC, and reads go on', 
   await using machines = await Machines.make(1);
   const run = shellOf(machines, await start(machines, 1));
   await run(`${DATABASE}; sqlite3 b.db 'CREATE TABLE t (a); INSERT INTO t VALUES (zeroblob(5e6))'`);
-  await leaveFree(machines, 0, 150);
+  await leaveFree(machines, 0, 86);
   await assert.rejects(run('fallocate -l 1G allocated'), NO_SPACE);
   await assert.rejects(
     run('truncate -s 40G sparse; dd if=/dev/urandom of=sparse bs=1M conv=notrunc'),
@@ -147,7 +163,7 @@ test('the application leaves a full node, and gets ENOSPC if its majority is ful
   const run = shellOf(machines, second);
   await run('head -c 1M /dev/urandom > upload');
 
-  await leaveFree(machines, 3 - first - second, 140);
+  await leaveFree(machines, 3 - first - second, 76);
   await assert.rejects(run('cat /dev/urandom > large'), NO_SPACE);
   await logs(machines.programs[second], /refuses writes/);
   const url = machines.url(second);

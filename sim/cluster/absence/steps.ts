@@ -137,7 +137,7 @@ export const damageKept: AbsenceStep = ({ cluster }) => {
 /** The disks become almost full, and must get the kept files back. */
 export const fillDisks: AbsenceStep = async (scene) => {
   for (const { disk } of scene.cluster.members)
-    disk.capacity = { bytes: FREE_BYTES.missed, counts: () => true };
+    disk.capacity = { bytes: FREE_BYTES.growth, counts: () => true };
   await expectNothingKept(scene);
   for (const { disk } of scene.cluster.members) disk.capacity = null;
 };

@@ -1,3 +1,4 @@
+import { LEFT_BYTES } from '../../../src/base/disk/account.ts';
 import { FREE_BYTES } from '../../../src/base/disk/free-space.ts';
 import { must } from '../../../src/base/pure/assert.ts';
 import type { Machine } from '../machine.ts';
@@ -42,7 +43,7 @@ async function copyBesideFullDisk(
   const holder = valueOf(await scene.attach(active, 'wiki'));
   holder.limits = { commitPages: 12 };
   await reload(scene, holder, WAIT_MS);
-  standby.disk.capacity = { bytes: FREE_BYTES.temporary - 1, counts: () => false };
+  standby.disk.capacity = { bytes: LEFT_BYTES.copy - 1, counts: () => false };
   await reload(scene, holder, 4 * WAIT_MS);
   active.crash('power');
   standby.disk.capacity = null;
@@ -90,7 +91,7 @@ export async function copyBesideSlowDisk(scene: AttachScene): Promise<void> {
     await holder.commit(10);
     await scene.pause(500);
   }
-  witness.disk.capacity = { bytes: FREE_BYTES.temporary - 1, counts: () => false };
+  witness.disk.capacity = { bytes: FREE_BYTES.growth - 1, counts: () => false };
   await reload(scene, holder, 40 * WAIT_MS);
   active.crash('power');
   condition.syncMs = syncMs;

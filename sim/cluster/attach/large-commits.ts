@@ -1,5 +1,6 @@
 /** Staged commits of a holder that cannot lead, beside a witness and a full disk. */
 
+import { LEFT_BYTES } from '../../../src/base/disk/account.ts';
 import { FREE_BYTES } from '../../../src/base/disk/free-space.ts';
 import { must } from '../../../src/base/pure/assert.ts';
 import { recordsOf } from '../../../src/volume/tables/databases.ts';
@@ -31,7 +32,7 @@ export async function stageWithoutVote(scene: AttachScene): Promise<void> {
     await outage;
     await scene.pause(3000);
   }
-  second.disk.capacity = { bytes: FREE_BYTES.temporary - 1, counts: () => false };
+  second.disk.capacity = { bytes: LEFT_BYTES.copy - 1, counts: () => false };
   await stage(scene, holder);
   second.crash('power');
   await stage(scene, holder);
@@ -56,7 +57,7 @@ export async function shareRoom(scene: AttachScene): Promise<void> {
   holder.limits = LARGE_LIMITS;
   await scene.expectCommit(holder);
   const leaveRoom = (copies: number): void => {
-    const bytes = FREE_BYTES.sqliteFiles + copies * FILL_BYTES;
+    const bytes = FREE_BYTES.growth + copies * FILL_BYTES;
     for (const { disk } of hosts) disk.capacity = { bytes, counts: () => false };
   };
   world.space.wasShort = true;

@@ -2,7 +2,8 @@
 
 import { inspect } from 'node:util';
 
-import { FREE_BYTES } from '../../../src/base/disk/free-space.ts';
+import { LEFT_BYTES } from '../../../src/base/disk/account.ts';
+import { FREE_BYTES, NEARLY_FULL_BYTES } from '../../../src/base/disk/free-space.ts';
 import { BlobWriter } from '../../../src/volume/tables/blob-writer.ts';
 import { insertOf } from '../../volume/sqlite-program.ts';
 import { intercept } from '../intercept.ts';
@@ -16,7 +17,7 @@ import { missUploads } from './scripts.ts';
 const MIB = 1_048_576;
 
 /** A node with this much free space takes entries, but no blobs. */
-export const NO_BLOBS_BYTES: number = FREE_BYTES.temporary - MIB;
+export const NO_BLOBS_BYTES: number = LEFT_BYTES.copy - MIB;
 
 /** Long enough for all nodes to measure their disks, and for history to give way. */
 const SETTLE_MS = 12_000;
@@ -35,7 +36,7 @@ export async function fillInTurn(scene: BlobScene): Promise<void> {
 
   const tenureOf = (): number => scene.partsOf(active).agent.catalog.active.term;
   const tenure = tenureOf();
-  await leaveFree(scene, scene.cluster.members, FREE_BYTES.files);
+  await leaveFree(scene, scene.cluster.members, FREE_BYTES.growth);
   await scene.world.sleep(SETTLE_MS);
   if (tenureOf() !== tenure)
     scene.world.violate('volume', 'the application moved between full nodes');
@@ -73,9 +74,9 @@ export async function deleteForRoom(scene: BlobScene): Promise<void> {
   await scene.compact();
   await scene.run(upload('one'), upload('two'), unlink('a.db'));
   await scene.world.sleep(SETTLE_MS);
-  await leaveFree(scene, scene.holders, FREE_BYTES.volumeUndos + 4 * MIB);
+  await leaveFree(scene, scene.holders, NEARLY_FULL_BYTES + 4 * MIB);
   for (const [at, paths] of [[], ['one', 'two'], small].entries()) {
-    await leaveFree(scene, scene.holders, FREE_BYTES.files);
+    await leaveFree(scene, scene.holders, FREE_BYTES.growth);
     await expectTaken(scene, ...paths.map(unlink), upload(`new-${at}`));
   }
   await scene.reread();
@@ -91,7 +92,7 @@ export async function deleteWhenFull(scene: BlobScene): Promise<void> {
   const large = `CREATE TABLE IF NOT EXISTS large AS WITH n(i) AS
     (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 2400) SELECT zeroblob(900) FROM n`;
   await scene.insist(first, 'enlarge shop', execute(large));
-  await leaveFree(scene, holders, FREE_BYTES.sqliteFiles - MIB);
+  await leaveFree(scene, holders, FREE_BYTES.growth - MIB);
   await expectTaken(scene, runSql('DELETE FROM t WHERE rowid % 2 = 0'));
 
   await leaveFree(scene, holders, 2 * MIB);

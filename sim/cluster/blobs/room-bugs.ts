@@ -76,7 +76,7 @@ export const ROOM_BUGS: Readonly<Record<string, Bug>> = {
   },
   'room: a deleted database keeps its space': {
     story: 'blobs/full-deletions',
-    edits: [['database/history/budget.ts', '< FREE_BYTES.volumeUndos', '< 0']],
+    edits: [['database/history/budget.ts', '< FREE_BYTES.growth', '< 0']],
   },
   'room: the log keeps the last upload': {
     story: 'blobs/full-deletions',

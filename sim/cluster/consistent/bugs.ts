@@ -60,7 +60,9 @@ export const CONSISTENT_BUGS: Readonly<Record<string, Bug>> = {
   'consistent: a recovery keeps as much room free as a node that serves': {
     story: 'consistent/aimed/checkpoint',
     seed: 2,
-    edits: [['base/disk/account.ts', 'this.#markBytes = FREE_BYTES.recovery;', '']],
+    edits: [
+      ['base/disk/account.ts', 'copy: FREE_BYTES.writes + MARGIN_BYTES', 'copy: FREE_BYTES.growth'],
+    ],
   },
   'consistent: groups that are set aside are released without a proof': {
     story: 'consistent/aimed/snapshot',

@@ -1,5 +1,6 @@
 /** A node keeps its consistent state on a nearly full disk, but causes no outage by that. */
 
+import { LEFT_BYTES } from '../../../src/base/disk/account.ts';
 import { FREE_BYTES } from '../../../src/base/disk/free-space.ts';
 import { problemsOf } from '../../../src/base/pure/problems/list.ts';
 import { leaveFree, NO_BLOBS_BYTES } from '../blobs/full-disks.ts';
@@ -13,7 +14,7 @@ import { missFileCommits, UPKEEP_MS } from './gates.ts';
 import type { LagScene } from './lags.ts';
 
 /** A node with this much free space keeps no history, and still takes all writes. */
-const NO_HISTORY_BYTES = FREE_BYTES.files + 8 * 1_048_576;
+const NO_HISTORY_BYTES = FREE_BYTES.growth + 8 * 1_048_576;
 
 const LARGE_FILE_BYTES = 600_000;
 
@@ -106,7 +107,7 @@ export async function deleteOnFullDisks(lags: LagScene): Promise<void> {
   const { scene } = lags;
   await lags.write(upload('old'));
   await lags.lag({});
-  await leaveFree(scene, scene.hosts, FREE_BYTES.files);
+  await leaveFree(scene, scene.hosts, FREE_BYTES.growth);
   await expectCommits(lags, () => lags.write(unlink('old'), unlink('large')));
   for (const machine of scene.hosts)
     await scene.expectSoon(
@@ -155,7 +156,7 @@ function fillAroundPin({ scene, laggard: { disk } }: LagScene): void {
     .filter(counts)
     .reduce((sum, path) => sum + (disk.find(path)?.size ?? 0), 0);
   scene.world.space.wasShort = true;
-  disk.capacity = { bytes: pinnedBytes + FREE_BYTES.temporary, counts };
+  disk.capacity = { bytes: pinnedBytes + LEFT_BYTES.copy, counts };
 }
 
 function expectNoProblem(lags: LagScene): Promise<void> {

@@ -20,7 +20,7 @@ const LARGE_BYTES = 400_000;
 const FREE: Readonly<Record<'low' | 'full' | 'small', number>> = {
   low: 20 * 2 ** 20,
   full: 40 * 2 ** 20,
-  small: FREE_BYTES.temporary + 300_000,
+  small: FREE_BYTES.growth + 300_000,
 };
 
 /** What an operator sees. `databases` are those with the setting `copies`. */

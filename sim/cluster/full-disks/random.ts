@@ -1,6 +1,7 @@
 /** All kinds of work run at once, while another program takes and frees room and nodes crash. */
 
-import { FREE_BYTES } from '../../../src/base/disk/free-space.ts';
+import { LEFT_BYTES } from '../../../src/base/disk/account.ts';
+import { FREE_BYTES, NEARLY_FULL_BYTES } from '../../../src/base/disk/free-space.ts';
 import type { Draw } from '../../common/random.ts';
 import { unlink, upload } from '../blobs/programs.ts';
 import type { Machine } from '../machine.ts';
@@ -22,9 +23,9 @@ const LEVELS = [
   0,
   FREE_BYTES.writes,
   FREE_BYTES.writes,
-  FREE_BYTES.temporary,
-  FREE_BYTES.sqliteFiles,
-  FREE_BYTES.files,
+  LEFT_BYTES.copy,
+  FREE_BYTES.growth,
+  NEARLY_FULL_BYTES,
   HISTORY_BYTES + 8 * MIB,
 ];
 

@@ -97,7 +97,7 @@ export class FullScene {
 
   /** Returns the free space in which a node must be able to get a copy of `bytes`. */
   roomForCopy(bytes: number): number {
-    return FREE_BYTES.temporary + this.weight * (bytes + OVERHEAD_BYTES);
+    return FREE_BYTES.growth + this.weight * (bytes + OVERHEAD_BYTES);
   }
 
   /** Takes the volume to a machine. Returns null if that fails. */

@@ -42,7 +42,7 @@ export async function leaveFollowerBehind(scene: FullScene, route: Route): Promi
   const small = followerOf(scene, leader);
   const disk = scene.diskOf(small);
   // With the weight 1, only the pages of the commit do not fit. With more, neither does its log.
-  disk.leave(Math.min(scene.weight * 2 * LARGE_BYTES, FREE_BYTES.temporary));
+  disk.leave(Math.min(scene.weight * 2 * LARGE_BYTES, FREE_BYTES.growth));
   await expectCommit(scene, commit);
   await expectBehind(scene, small);
   await scene.restart([small]);
@@ -58,7 +58,7 @@ export async function loseLeaderMeanwhile(scene: FullScene): Promise<void> {
   const { leader, commit } = await prepare(scene, 'volume');
   const small = followerOf(scene, leader);
   const disk = scene.diskOf(small);
-  disk.leave(FREE_BYTES.temporary);
+  disk.leave(FREE_BYTES.growth);
   await expectCommit(scene, commit);
   await expectBehind(scene, small);
   leader.crash('kill');

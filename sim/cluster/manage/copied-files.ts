@@ -110,7 +110,7 @@ async function fillDisks(scene: ManageScene): Promise<void> {
     return scene.pause(SETTLE_MS);
   };
   scene.world.space.wasShort = true;
-  await create(scene, 'full', { inFile: () => leaveFree(FREE_BYTES.sqliteFiles) });
+  await create(scene, 'full', { inFile: () => leaveFree(FREE_BYTES.growth) });
   await expectNothingOf(scene, 'full');
   await leaveFree(2 ** 40);
 }

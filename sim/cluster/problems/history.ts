@@ -70,7 +70,7 @@ export async function fillHistoryDisk(steps: ScriptSteps): Promise<void> {
   await steps.insist(first, 'drop', ({ db }) => db.databases.drop('dropped'));
   await steps.pause(5000);
   const { capacity } = first.disk;
-  first.disk.capacity = { bytes: FREE_BYTES.undos - 1, counts: () => false };
+  first.disk.capacity = { bytes: FREE_BYTES.writes - 1, counts: () => false };
   await steps.pause(10_000);
   first.disk.capacity = capacity;
   await steps.inject('restart', first, 500);

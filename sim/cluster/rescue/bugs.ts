@@ -5,7 +5,7 @@ import type { Bug, Edit } from '../bug.ts';
 const CREATION = 'volume/service/manage/creation.ts';
 const ROOM = 'cluster/control/copy-room.ts';
 const EVICTION = 'database/history/eviction.ts';
-const SPACE = 'database/history/history-space.ts';
+const CLAIMS = 'database/history/copy-claims.ts';
 
 /** The bugs, by name. */
 export const RESCUE_BUGS: Readonly<Record<string, Bug>> = {
@@ -22,14 +22,14 @@ export const RESCUE_BUGS: Readonly<Record<string, Bug>> = {
     '() => true',
   ]),
   'rescue: no history gives way to a copy': bugOf('marks', [
-    SPACE,
-    '? FREE_BYTES.temporary',
-    '? FREE_BYTES.history',
+    CLAIMS,
+    'renewalFloorOf(claim) : FREE_BYTES.growth',
+    'renewalFloorOf(claim) : FREE_BYTES.history',
   ]),
   'rescue: an undo is in its own way': bugOf('marks', [
-    SPACE,
-    '? FREE_BYTES.temporary',
-    '? FREE_BYTES.volumeUndos',
+    CLAIMS,
+    'renewalFloorOf(claim) : FREE_BYTES.growth',
+    'renewalFloorOf(claim) : NEARLY_FULL_BYTES',
   ]),
   'rescue: silence counts as damage': bugOf('silence', [
     'volume/service/manage/image.ts',

@@ -1,6 +1,5 @@
 /** A copy that fits is made, and one that does not is refused before it begins. */
 
-import { FREE_BYTES } from '../../../src/base/disk/free-space.ts';
 import { QuorliteError } from '../../../src/base/pure/errors.ts';
 import { VolumeBlobs } from '../../../src/database/blobs/volume-blobs.ts';
 import { MoveIn } from '../../../src/volume/store/move-in.ts';
@@ -18,10 +17,11 @@ import {
 
 type Copy = (running: Running) => Promise<unknown>;
 
-const TABLE = 'CREATE TABLE bulk AS SELECT zeroblob(1500000)';
+const TABLE_BYTES = 1_500_000;
+const TABLE = `CREATE TABLE bulk AS SELECT zeroblob(${TABLE_BYTES})`;
 
 /** Leaves a disk just too full for any of the copies. */
-const NO_COPY_BYTES = FREE_BYTES.temporary - FREE_BYTES.history + SPARE_BYTES;
+const NO_COPY_BYTES = NO_UNDO_BYTES + SPARE_BYTES;
 
 /** Both followers lack room, first for the trials and then for all copies. Then one has room. */
 export async function refuseCopies(scene: RescueScene): Promise<void> {
@@ -72,7 +72,7 @@ export async function refuseForStandby(scene: RescueScene): Promise<void> {
   scene.leaveSpare(standby, AMPLE_BYTES);
 }
 
-/** The disk is at the mark of its history, then at that of its undos, and then below both. */
+/** The disk is at the mark of its history, and then one copy away from that of growth. */
 export async function copyAtMarks(scene: RescueScene): Promise<void> {
   const { first, world } = scene;
   await createRows(scene, first);
@@ -90,11 +90,11 @@ export async function copyAtMarks(scene: RescueScene): Promise<void> {
   }
   const { id } = await scene.drop(SHOP);
   await world.sleep(SETTLE_MS);
-  scene.leaveSpare(first, NO_UNDO_BYTES + SPARE_BYTES);
+  scene.leaveSpare(first, NO_UNDO_BYTES + TABLE_BYTES + SPARE_BYTES);
   const trial = { volume: SHOP, copy: 'try', settings: {}, moment: { kind: 'drop', id } } as const;
   scene.expectNoRoom(await scene.ask('try', ({ management }) => management.fork(trial)), [first]);
   await scene.get('undrop', ({ management }) => management.undrop({ volume: SHOP, id }));
-  scene.leaveSpare(first, FREE_BYTES.files - FREE_BYTES.history - SPARE_BYTES);
+  scene.leaveSpare(first, NO_UNDO_BYTES + 4 * TABLE_BYTES + SPARE_BYTES);
   await scene.get('fork', ({ management }) =>
     management.fork({ ...trial, moment: { kind: 'now' } }),
   );

@@ -1,4 +1,4 @@
-import { FREE_BYTES } from '../../../src/base/disk/free-space.ts';
+import { FREE_BYTES, NEARLY_FULL_BYTES } from '../../../src/base/disk/free-space.ts';
 import { timeText } from '../../../src/database/history/moment.ts';
 import { type Program, unlink, upload } from '../blobs/programs.ts';
 import type { Answer } from '../cluster.ts';
@@ -19,7 +19,10 @@ export const SPARE_BYTES = 600_000;
 export const AMPLE_BYTES: number = 2 ** 30;
 
 /** Leaves a disk just too full for the undos of volumes. */
-export const NO_UNDO_BYTES: number = FREE_BYTES.volumeUndos - FREE_BYTES.history;
+export const NO_UNDO_BYTES: number = FREE_BYTES.growth - FREE_BYTES.history;
+
+/** Leaves a disk on which volumes will soon stop growing. */
+export const NEARLY_NO_ROOM_BYTES: number = NEARLY_FULL_BYTES - FREE_BYTES.history;
 
 /** Long enough for claims to expire, and for history to give way. */
 export const SETTLE_MS = 25_000;

@@ -12,6 +12,7 @@ import { type Program, unlink, upload, UPLOAD_BYTES } from '../blobs/programs.ts
 import { collect } from '../volume/restores.ts';
 import {
   AMPLE_BYTES,
+  NEARLY_NO_ROOM_BYTES,
   NO_UNDO_BYTES,
   PHOTOS,
   type RescueScene,
@@ -27,7 +28,7 @@ export async function fillMidway(scene: RescueScene): Promise<void> {
   const asked = draw.pick(cluster.members);
   const countBlobs = (): string => cluster.members.map((one) => blobFilesOf(one).size).join();
   const before = countBlobs();
-  const size = { blobBytes: 100 * PIECE_BYTES, pageBytes: 0 };
+  const size = { blobBytes: 148 * PIECE_BYTES, pageBytes: 0 };
   const request = { volume: 'new', settings: {}, source: stallingFolder(), size };
   const creating = scene.ask('upload', ({ management }) => management.create(request), asked);
   await world.sleep(SETTLE_MS);
@@ -35,7 +36,7 @@ export async function fillMidway(scene: RescueScene): Promise<void> {
   await scene.inject(draw.pick(['kill', 'power']), scene.otherThan(asked), 1000);
   await scene.pause(SETTLE_MS);
   using _slowDrop = scene.delayHeaders('quorlite-volume-new', 4000);
-  scene.leaveSpare(asked, NO_UNDO_BYTES - SPARE_BYTES);
+  scene.leaveSpare(asked, NEARLY_NO_ROOM_BYTES - SPARE_BYTES);
   const answer = await Promise.race([creating, world.sleep(SETTLE_MS).then(() => null)]);
   scene.expectNoRoom(
     must(answer, () => 'The upload stays on a full disk'),
@@ -50,7 +51,7 @@ export async function fillMidway(scene: RescueScene): Promise<void> {
   const unsized = { volume: 'old', settings: {}, source: stallingFolder() };
   const uploading = scene.ask('upload', ({ management }) => management.create(unsized), asked);
   await world.sleep(5000);
-  scene.leaveSpare(asked, NO_UNDO_BYTES - SPARE_BYTES);
+  scene.leaveSpare(asked, NEARLY_NO_ROOM_BYTES - SPARE_BYTES);
   scene.expectNoRoom(await uploading, [asked]);
 }
 
@@ -72,7 +73,7 @@ export async function stallReaders(scene: RescueScene): Promise<void> {
   await exporting;
   await scene.expectPast(first, at);
 
-  scene.leaveSpare(first, NO_UNDO_BYTES - 8 * PIECE_BYTES);
+  scene.leaveSpare(first, NEARLY_NO_ROOM_BYTES - 8 * PIECE_BYTES);
   await world.sleep(SETTLE_MS);
   const before = blobFilesOf(first).size;
   await scene.run(upload('read'), upload('unread'));

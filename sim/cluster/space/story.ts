@@ -67,13 +67,13 @@ function space(tight: 'limit' | 'disk'): Story {
 
 async function tell(setting: Setting, tight: 'limit' | 'disk'): Promise<void> {
   const free: { history: number } = FREE_BYTES;
-  using _margin = intercept(free, 'history', () => FREE_BYTES.temporary + MARGIN_BYTES);
+  using _margin = intercept(free, 'history', () => FREE_BYTES.growth + MARGIN_BYTES);
   const { cluster } = setting;
   const { world } = cluster;
   const counts = (path: string): boolean => !path.startsWith(`${DATA}/journal/`);
   if (tight === 'disk')
     for (const { disk } of cluster.machines)
-      disk.capacity = { bytes: FREE_BYTES.temporary + ROOM_BYTES, counts };
+      disk.capacity = { bytes: FREE_BYTES.growth + ROOM_BYTES, counts };
   await awaitMembers(setting);
   await world.sleep(CALM_MS);
   const quiet = new Tenant(setting, 'quiet');
@@ -127,7 +127,7 @@ async function uploadEndlessly(tenant: Tenant): Promise<void> {
     const { clock, disk, directory } = tenant.setting.states.partsOf(running).node.uploads;
     const holdUntil = world.now + draw.pick([0, 12_000]);
     const isNearlyFull = (): boolean =>
-      disk.freeBytes(directory) < FREE_BYTES.temporary + 3 * piece.length;
+      disk.freeBytes(directory) < FREE_BYTES.growth + 3 * piece.length;
     for (let bytes = 0; bytes < 2 * ROOM_BYTES; bytes += piece.length) {
       if (!world.isWorking) throw new Error('the client has left');
       yield piece;

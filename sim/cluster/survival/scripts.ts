@@ -161,7 +161,7 @@ export const expectWithinRoom: SurvivalStep = (_scene, watch) =>
 /** The writer is far faster than the link. Only by slowing it can the witness keep everything. */
 export const outrunStandbys: SurvivalStep = async (scene, watch) => {
   const witness = needed(watch);
-  witness.leaveRoom(FREE_BYTES.slowedHandoff - FREE_BYTES.handoff + RESERVE_BYTES);
+  witness.leaveRoom(FREE_BYTES.growth - FREE_BYTES.history + RESERVE_BYTES);
   await rest(scene, watch);
   scene.limit(scene.standbys, OUTRUN_BYTES_PER_MS);
   for (let round = 0; round < 3; round++) {

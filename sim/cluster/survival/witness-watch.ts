@@ -35,7 +35,7 @@ export class WitnessWatch {
 
   /** Makes its disk so small that it can keep only `bytes` for others. */
   leaveRoom(bytes: number): void {
-    const capacity = this.#firstBytes + FREE_BYTES.handoff + bytes;
+    const capacity = this.#firstBytes + FREE_BYTES.history + bytes;
     this.machine.disk.capacity = { bytes: capacity, counts: isCounted };
   }
 

@@ -1,4 +1,4 @@
-import { FREE_BYTES } from '../../base/disk/free-space.ts';
+import { FREE_BYTES, NEARLY_FULL_BYTES } from '../../base/disk/free-space.ts';
 import type { HostReport } from '../../base/pure/application-report.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
 import { isOperational } from '../../base/system/failures.ts';
@@ -11,9 +11,6 @@ export const FULL_DISK = 'the disk of this node is full';
 
 /** The other nodes are asked at most this often. */
 const ASK_AGAIN_MS = 500;
-
-/** A node with less space is full. A successor needs far more, so that no move is undone soon. */
-const FULL_BYTES = FREE_BYTES.files + 16 * 1_048_576;
 
 /** Another node must have had room for this long, because nodes free space at different times. */
 const ROOM_MS = 5000;
@@ -42,7 +39,7 @@ export class Successors {
     return this.#current().some(canRun) && this.#isSick;
   }
 
-  /** See `HostReport.hasRoom`. */
+  /** See `HostReport.hasRoom`. It is far more than a full node has, so no move is undone soon. */
   get hasRoom(): boolean {
     return this.#spaceBytes >= FREE_BYTES.history;
   }
@@ -73,7 +70,7 @@ export class Successors {
 
   get #isFull(): boolean {
     const { catalog } = this.#parts.agent;
-    if (catalog.volumes.size === 0 || this.#spaceBytes >= FULL_BYTES) return false;
+    if (catalog.volumes.size === 0 || this.#spaceBytes >= NEARLY_FULL_BYTES) return false;
     return inVolumesOfApplication(catalog).length > 0;
   }
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { accountOf, type DiskAccount } from './account.ts';
+import { accountOf, type DiskAccount, LEFT_BYTES } from './account.ts';
 import { MemoryDisk } from './memory-disk.ts';
 
 const MIB = 1_048_576;
@@ -18,11 +18,10 @@ test('reserve() rejects work that would leave too little space for the journal',
   const message = '101 MiB of free disk space is needed, but only 100 MiB is available';
   assert.throws(() => account.reserve('/', 37 * MIB), { ...FULL, message });
   account.reserve('/', 36 * MIB)[Symbol.dispose]();
-  {
-    using _recovery = account.useRoomOfRecovery();
-    account.requireRoom('/', 64 * MIB, 'copy');
+  for (const work of ['copy', 'accepted'] as const) {
+    account.requireRoom('/', 64 * MIB, work);
+    assert.throws(() => account.requireRoom('/', 65 * MIB, work), FULL);
   }
-  assert.throws(() => account.requireRoom('/', 37 * MIB, 'copy'), FULL);
 });
 
 test('reserve() does not promise the same bytes twice, nor those of a checkpoint', () => {
@@ -44,10 +43,11 @@ test('Reservation.renew() does not count its own promise, and notices a disk tha
   for (const work of ['new', 'copy', 'accepted'] as const) {
     const { disk, account } = setUp(200);
     using room = account.reserve('/', 100 * MIB, work);
-    room.renew(136 * MIB);
-    assert.throws(() => room.renew(137 * MIB), FULL);
+    const allBytes = 200 * MIB - LEFT_BYTES[work];
+    room.renew(allBytes);
+    assert.throws(() => room.renew(allBytes + 1), FULL);
     room.renew(0);
-    assert.equal(account.reservedBytes, 136 * MIB);
+    assert.equal(account.reservedBytes, allBytes);
     disk.capacityBytes--;
     assert.throws(() => room.renew(0), FULL);
   }

@@ -14,7 +14,7 @@ import {
 } from '../pure/disk-balance.ts';
 import { QuorliteError } from '../pure/errors.ts';
 import type { Disk } from './disk.ts';
-import { FREE_BYTES } from './free-space.ts';
+import { FREE_BYTES, MARGIN_BYTES } from './free-space.ts';
 
 const MEBIBYTE = 1024 * 1024;
 
@@ -24,6 +24,16 @@ const MEBIBYTE = 1024 * 1024;
  * restore, so the room that those have claimed is open to it. `new` work leaves that too.
  */
 export type DiskWork = 'accepted' | 'copy' | 'new';
+
+/**
+ * The free space that each work leaves. Only `new` work stops at the mark of growth. So a disk that
+ * data has filled can still be read and repaired, and takes what the other nodes have accepted.
+ */
+export const LEFT_BYTES: Readonly<Record<DiskWork, number>> = {
+  accepted: FREE_BYTES.writes + MARGIN_BYTES,
+  copy: FREE_BYTES.writes + MARGIN_BYTES,
+  new: FREE_BYTES.growth,
+};
 
 /** Room that is promised to one piece of work, until it is disposed of. */
 export interface Reservation extends Disposable {
@@ -64,7 +74,6 @@ export class DiskAccount {
   readonly #reservations = new Set<() => number>();
   readonly #claims = new Set<() => readonly ClaimedRoom[]>();
   readonly #discardables = new Set<Discardable>();
-  #markBytes: number = FREE_BYTES.temporary;
 
   constructor(disk: Disk) {
     this.#disk = disk;
@@ -130,7 +139,7 @@ export class DiskAccount {
       renew: (bytes) => {
         const wantedBytes = Math.max(leftBytes, bytes);
         const ownBytes = work === 'accepted' ? 0 : leftBytes;
-        this.#require(wantedBytes, this.availableBytes(path, work) + ownBytes);
+        requireBytes(wantedBytes + LEFT_BYTES[work], this.availableBytes(path, work) + ownBytes);
         setLeft(wantedBytes);
       },
       onWritten: (bytes) => setLeft(Math.max(0, leftBytes - bytes)),
@@ -143,7 +152,7 @@ export class DiskAccount {
    * turn of the event loop, or to refuse early what a later step would fail to reserve.
    */
   requireRoom(path: string, bytes: number, work: DiskWork): void {
-    this.#require(bytes, this.availableBytes(path, work));
+    requireBytes(bytes + LEFT_BYTES[work], this.availableBytes(path, work));
   }
 
   /** Keeps `new` work out of the room of the copies that `current` returns. */
@@ -172,22 +181,6 @@ export class DiskAccount {
     for (const files of this.#discardables) files.makeRoomFor(wantedBytes);
   }
 
-  /** Lowers the mark of `reserve` to that of a recovery, until the result is disposed of. */
-  useRoomOfRecovery(): Disposable {
-    this.#markBytes = FREE_BYTES.recovery;
-    return {
-      [Symbol.dispose]: () => {
-        this.#markBytes = FREE_BYTES.temporary;
-      },
-    };
-  }
-
-  #require(bytes: number, roomBytes: number): void {
-    const neededBytes = bytes + this.#markBytes;
-    const availableBytes = Math.max(0, roomBytes);
-    if (neededBytes > availableBytes) throw tooLittleSpace({ neededBytes, availableBytes });
-  }
-
   #promises(path: string): Omit<DiskBalance, 'discardableBytes'> {
     const { owedBytes, reservedBytes } = this;
     return { freeBytes: this.freeBytes(path), owedBytes, reservedBytes };
@@ -205,9 +198,10 @@ function sumOf(amounts: ReadonlySet<() => number>): number {
   return sum;
 }
 
-function tooLittleSpace(figures: Record<'neededBytes' | 'availableBytes', number>): QuorliteError {
-  const needed = Math.ceil(figures.neededBytes / MEBIBYTE);
-  const available = Math.floor(figures.availableBytes / MEBIBYTE);
+function requireBytes(neededBytes: number, availableBytes: number): void {
+  if (neededBytes <= availableBytes) return;
+  const needed = Math.ceil(neededBytes / MEBIBYTE);
+  const available = Math.floor(Math.max(0, availableBytes) / MEBIBYTE);
   const text = `${needed} MiB of free disk space is needed, but only ${available} MiB is available`;
-  return new QuorliteError('disk-full', text);
+  throw new QuorliteError('disk-full', text);
 }

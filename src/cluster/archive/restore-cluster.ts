@@ -283,7 +283,7 @@ export class ClusterRestore {
   /** Publishing the pages may copy them. @throws {QuorliteError} `disk-full` */
   #makePagesToPublish(bytes: number): PageFile {
     const { disk, directory } = this.#parts.node.uploads;
-    accountOf(disk).requireRoom(directory, 2 * bytes, 'copy');
+    accountOf(disk).requireRoom(directory, 2 * bytes, 'new');
     return makePages(this.#parts, bytes);
   }
 

@@ -131,11 +131,6 @@ export class CopyRoom implements Disposable {
     return this.#claim?.need.bytes ?? UNCLAIMED_BYTES_MAX;
   }
 
-  /** Whether the copy is large enough to have a claim. */
-  get isClaimed(): boolean {
-    return this.#claim !== null;
-  }
-
   /** Only these nodes store the copy. Call it before `require`. */
   placeOn(nodes: readonly NodeId[]): void {
     this.#nodes = nodes;

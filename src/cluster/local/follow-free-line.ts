@@ -8,7 +8,7 @@ interface LineParts {
   readonly isArchived: boolean;
 }
 
-/** Makes a node's history give way below the line of `--keep-free`. */
+/** Makes a node's history give way below the line of `--keep-free`, and before writes stop. */
 export function followFreeLine(parts: LineParts, { space, disks }: OpenedNode): void {
   const { history, blobs } = parts;
   history.line.source = {
@@ -19,5 +19,8 @@ export function followFreeLine(parts: LineParts, { space, disks }: OpenedNode): 
   };
   space.onBelowLine = (): void => {
     if (!disks.hangs) history.onBelowLine();
+  };
+  space.onShortage = (neededBytes): void => {
+    if (!disks.hangs) history.onShortage(neededBytes);
   };
 }

@@ -1,5 +1,4 @@
-import { accountOf, type DiskWork, type Reservation } from '../../base/disk/account.ts';
-import { FREE_BYTES } from '../../base/disk/free-space.ts';
+import { accountOf, type DiskWork, LEFT_BYTES, type Reservation } from '../../base/disk/account.ts';
 import type { OpenedNode } from '../../replication/host/open-node.ts';
 
 /**
@@ -16,7 +15,7 @@ export function reserveRoom(
   const account = accountOf(disk);
   const path = storage.directory.snapshotsPath;
   const usableBytes = account.availableBytes(path, work) + missed.reclaimableBytes;
-  if (usableBytes - bytes >= FREE_BYTES.temporary) missed.makeRoomFor(bytes);
+  if (usableBytes - bytes >= LEFT_BYTES[work]) missed.makeRoomFor(bytes);
   return account.reserve(path, bytes, work);
 }
 

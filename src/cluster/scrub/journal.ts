@@ -54,7 +54,7 @@ export class JournalKind implements ScrubKind {
       repaired.push(`${directory.path}/${IDENTIFICATION}`);
     }
     if (!renewal.isMetaIntact) {
-      using _room = reserveRoom(node.opened, 0, 'new');
+      using _room = reserveRoom(node.opened, 0, 'copy');
       await new Promise<void>((done) => renewal.rewriteMeta(done));
       repaired.push(directory.metaPath);
     }
@@ -85,7 +85,7 @@ export class JournalKind implements ScrubKind {
     const { node } = this.#parts;
     const { renewal } = node.opened.storage.journal;
     // A journal that finds no room stops the node.
-    using _room = reserveRoom(node.opened, renewal.neededBytes, 'new');
+    using _room = reserveRoom(node.opened, renewal.neededBytes, 'copy');
     const isDone = await new Promise<boolean>((done) =>
       renewal.replaceSegments(damaged, (range) => this.#entriesOf(range), done),
     );

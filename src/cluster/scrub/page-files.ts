@@ -124,7 +124,7 @@ export class PageFiles {
     });
     if (fitting.length === 0) return 0;
     if (sizeLeft(this.#disk, directory.pathOf('main.db')) < sums.pageCount * PAGE_BYTES)
-      accountOf(this.#disk).requireRoom(directory.path, fitting.length * PAGE_BYTES, 'new');
+      accountOf(this.#disk).requireRoom(directory.path, fitting.length * PAGE_BYTES, 'copy');
     const isNew = !directory.exists('main.db');
     const file = isNew ? directory.create('main.db') : directory.open('main.db');
     try {

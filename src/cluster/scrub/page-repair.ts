@@ -152,7 +152,7 @@ export class PageRepair {
     const { custody } = this.#files;
     if (custody.kind !== 'open') throw changing();
     const { opened } = this.#parts.node;
-    using _room = name === 'main.db' ? reserveRoom(opened, custody.machine.bytes, 'new') : null;
+    using _room = name === 'main.db' ? reserveRoom(opened, custody.machine.bytes, 'copy') : null;
     const error = await new Promise<Error | null>((done) => custody.machine.rewrite(name, done));
     if (error !== null) throw failureOf(error);
     this.#repaired.add(name);

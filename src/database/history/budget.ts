@@ -66,11 +66,13 @@ export interface Space {
   readonly temporaryBytes: number;
 }
 
-/** What the line of `--keep-free` asks for; see `free-line.ts`. */
-export interface LineDemand {
+/** What the line of `--keep-free` asks for (see `free-line.ts`), and the node's writes. */
+export interface SpaceDemand {
   /** It is negative if there is room above the line. */
   readonly lackingBytes: number;
   readonly spoolBytes: number;
+  /** If positive, the node refuses writes until it has this much more. */
+  readonly urgentBytes: number;
 }
 
 /** What the order of the reserved undos follows from. */
@@ -136,7 +138,7 @@ export function unreservedBytesOf(all: readonly Holding[]): number {
 export function excessOf(
   all: readonly Holding[],
   { bytesMax, freeBytes, temporaryBytes }: Space,
-  { lackingBytes, spoolBytes }: LineDemand,
+  { lackingBytes, spoolBytes, urgentBytes }: SpaceDemand,
 ): Excess {
   const reserved = sum(all, reservedBytesOf);
   // A database that is written to until its end makes its undo larger than it was reserved.
@@ -144,13 +146,12 @@ export function excessOf(
     bytesMax === null
       ? HISTORY_BYTES + reserved
       : Math.max(bytesMax, reserved + bytesMax * (1 - UNDO_SHARE));
-  const urgentBytes = FREE_BYTES.undos - freeBytes;
   const forDatabases = FREE_BYTES.history - freeBytes - temporaryBytes;
   const forLine = lackingBytes > 0 && unreservedBytesOf(all) < spoolBytes ? 0 : lackingBytes;
   const forDisk = Math.max(forDatabases, urgentBytes, forLine);
   const counted = bytesMax === null ? 'recent' : 'all';
   const used = sum(all, (one) => bytesOf(one) + looseBlobBytesOf(one, counted));
-  const ofVolumes = freeBytes + temporaryBytes < FREE_BYTES.volumeUndos ? 'of volumes' : 'none';
+  const ofVolumes = freeBytes + temporaryBytes < FREE_BYTES.growth ? 'of volumes' : 'none';
   return {
     bytes: Math.max(used - allowed, forDisk),
     isForDisk: forDisk > 0,
@@ -214,7 +215,7 @@ export function lackOfRoom(
   const byLimit = (bytesMax ?? Infinity) * UNDO_SHARE;
   if (own + taken > byLimit) return `${text}, and --history-size allows ${sizeText(byLimit)}`;
   // Undos take at most as much as stays free, so that the databases have room to grow.
-  const byDisk = freeBytes + temporaryBytes - FREE_BYTES.temporary;
+  const byDisk = freeBytes + temporaryBytes - FREE_BYTES.growth;
   if (own + taken > byDisk) return `${text}, and the free disk space allows ${sizeText(byDisk)}`;
   return null;
 }

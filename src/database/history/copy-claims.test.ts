@@ -10,7 +10,7 @@ const NEED: CopySize = { bytes: 100 * MIB, extraBytes: 0 };
 
 function spaceOf(freeMebibytes: number, pastMebibytes = 256): CopySpace {
   const pastFloorBytes = (): number => pastMebibytes * MIB;
-  return { freeBytes: freeMebibytes * MIB, reservedBytes: 0, floorBytes: 64 * MIB, pastFloorBytes };
+  return { freeBytes: freeMebibytes * MIB, reservedBytes: 0, pastFloorBytes };
 }
 
 test('CopyClaims.claim() leaves the free space that writes and a forked past need', () => {
@@ -30,7 +30,7 @@ test('CopyClaims.claim() leaves the free space that writes and a forked past nee
 test('CopyClaims.claim() ends a claim early only on a disk that had ample room', () => {
   for (const [free, floor] of [
     [256, 64],
-    [356, 160],
+    [356, 112],
   ] as const) {
     const claims = new CopyClaims(new ManualClock());
     claims.claim('a', NEED, spaceOf(free, 0));

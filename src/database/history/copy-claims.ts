@@ -9,7 +9,7 @@
  * claim. The steps that write a copy reserve their own room, within the claim.
  */
 
-import { FREE_BYTES } from '../../base/disk/free-space.ts';
+import { FREE_BYTES, NEARLY_FULL_BYTES } from '../../base/disk/free-space.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import type { ClaimedRoom } from '../../base/pure/disk-balance.ts';
 import type { ForkedPast } from './past-floor.ts';
@@ -24,9 +24,9 @@ export interface CopySize {
   readonly extraBytes: number;
 }
 
-/** What a copy must leave, besides the free space that temporary files leave. */
+/** What a copy must leave, besides the mark of growth. */
 export interface CopyLimits {
-  /** For a new volume: the free space that must be left once history has given way. */
+  /** Marks a new volume. Only release 0.8 uses the number, as the free space to leave. */
   readonly volumeFloorBytes?: number | undefined;
   readonly past?: ForkedPast | undefined;
   /** Whether the copy is that of a restore or of an undone drop. */
@@ -39,8 +39,6 @@ export interface CopySpace {
   readonly freeBytes: number;
   /** What the account has promised to running work, which may be a step of a claimed copy. */
   readonly reservedBytes: number;
-  /** The free space that the copy must leave for writes. */
-  readonly floorBytes: number;
   /** Returns the free space that it must leave for the past, or 0. That is costly. */
   readonly pastFloorBytes: () => number;
 }
@@ -104,7 +102,7 @@ export class CopyClaims {
     const addedBytes = neededBytes - claim.grantedBytes;
     const isRenewal = addedBytes <= 0;
     const leftBytes = isRenewal ? space.freeBytes : unclaimed - addedBytes;
-    const forWrites = isRenewal ? renewalFloorOf(claim) : space.floorBytes;
+    const forWrites = isRenewal ? renewalFloorOf(claim) : FREE_BYTES.growth;
     const floorBytes = Math.max(forWrites, claim.pastFloorBytes);
     if (leftBytes < floorBytes) {
       const roomBytes = Math.max(0, neededBytes + leftBytes - floorBytes);
@@ -149,5 +147,5 @@ function claimIn(space: CopySpace): Claim {
 /** If others fill a disk that had ample room, the claim must end before volumes refuse writes. */
 function renewalFloorOf({ grantedBytes, leftBytes }: Claim): number {
   const wasAmple = grantedBytes > 0 && leftBytes >= FREE_BYTES.history;
-  return wasAmple ? FREE_BYTES.volumeUndos : FREE_BYTES.temporary;
+  return wasAmple ? NEARLY_FULL_BYTES : FREE_BYTES.growth;
 }

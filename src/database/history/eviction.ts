@@ -28,6 +28,8 @@ import type { PageFile } from './page-file.ts';
 /** The choice of each file visits all groups, so the line takes only so many files at a time. */
 const STEPS_PER_TURN = 16;
 
+const FOR_WRITES = { leastBytes: FREE_BYTES.writes };
+
 /** What `HistoryEviction` uses. `HistoryStore` describes most of it. */
 export interface HistoryEvictionParts {
   readonly disk: Disk;
@@ -66,13 +68,15 @@ export class HistoryEviction {
     this.#continuation?.cancel();
   }
 
-  /** Deletes history until the limit holds, and the databases have the space that they need. */
-  makeRoom(wantedBytes: number): void {
+  /**
+   * Deletes history until the limit holds, and the databases have the space that they need. The
+   * undos of databases go last, and only until `leastBytes` are free.
+   */
+  makeRoom(wantedBytes: number, { leastBytes }: { leastBytes: number } = FOR_WRITES): void {
     const { disk, path, folder, rebuilt, line, blobs, claims } = this.#parts;
     const { payers, keepingOf, measure, noteCut } = this.#parts;
-    if (folder.groups.size === 0 || !disk.exists(path)) return;
-    for (const pages of rebuilt)
-      if (accountOf(disk).freeBytes(path) < FREE_BYTES.undos) pages.giveWay();
+    if (folder.isClosed || folder.groups.size === 0 || !disk.exists(path)) return;
+    for (const pages of rebuilt) if (accountOf(disk).freeBytes(path) < leastBytes) pages.giveWay();
     const space = measure();
     const { spoolBytes } = line;
     const releasedBefore = blobs.releasedBytes;
@@ -86,10 +90,11 @@ export class HistoryEviction {
       const releasedBytes = blobs.releasedBytes - releasedBefore;
       const freeBytes = space.freeBytes + freed;
       const lackingBytes = line.measure(freeBytes + releasedBytes + excusedBytes);
+      const urgentBytes = leastBytes - freeBytes - blobs.releasedBytes;
       const excess = excessOf(
         folder.all,
         { ...space, freeBytes, temporaryBytes: passingBytes + releasedBytes - wantedBytes },
-        { lackingBytes, spoolBytes },
+        { lackingBytes, spoolBytes, urgentBytes },
       );
       if (excess.bytes <= 0 && lackingBytes === 0) return;
       const canWait = lackingBytes > 0 && freeBytes - wantedBytes >= FREE_BYTES.history;

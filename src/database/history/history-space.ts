@@ -68,16 +68,12 @@ export class HistorySpace {
   }
 
   /** Describes the disk for a copy. */
-  forCopy(diskBytes: number, { volumeFloorBytes, past }: CopyLimits): CopySpace {
+  forCopy(diskBytes: number, { past }: CopyLimits): CopySpace {
     const { blobs, disk } = this.#parts;
     const freeBytes = diskBytes + this.#temporaryBytes() + blobs.releasedBytes;
-    const floorBytes =
-      volumeFloorBytes === undefined
-        ? FREE_BYTES.temporary
-        : Math.max(FREE_BYTES.conversions, volumeFloorBytes - this.reclaimableBytes);
     const pastFloorBytes = (): number => (past ? this.#pastFloorOf(past, freeBytes) : 0);
     const { reservedBytes } = accountOf(disk);
-    return { freeBytes, reservedBytes, floorBytes, pastFloorBytes };
+    return { freeBytes, reservedBytes, pastFloorBytes };
   }
 
   /** Whether the line leaves the undos alone, with `bytes` more. */
@@ -97,9 +93,10 @@ export class HistorySpace {
     const others = folder.all.filter((one) => one.group !== group);
     const wanted = { group, files: [], retiredBytes: bytes, undo, blobs: () => null };
     if (!this.fitsAboveLine(bytes)) return false;
-    if (undo !== null) return lackOfRoom(wanted, others, this.#spaceForUndo(group)) === null;
     const space = this.measure();
-    const demand = { lackingBytes: line.bytes - space.freeBytes, spoolBytes: 0 };
+    if (undo !== null) return lackOfRoom(wanted, others, space) === null;
+    const urgentBytes = FREE_BYTES.writes - space.freeBytes;
+    const demand = { lackingBytes: line.bytes - space.freeBytes, spoolBytes: 0, urgentBytes };
     return excessOf(others, space, demand).bytes + bytes <= 0;
   }
 
@@ -112,7 +109,7 @@ export class HistorySpace {
     const isReplaced = (one: Holding): boolean =>
       undo.kind === 'load' && one.undo?.kind === 'load' && payers.lineageOf(one.group) === lineage;
     const others = folder.all.filter((one) => one.group !== group && !isReplaced(one));
-    return lackOfRoom(wanted, others, this.#spaceForUndo(group));
+    return lackOfRoom(wanted, others, this.measure());
   }
 
   measure(): Space {
@@ -128,14 +125,6 @@ export class HistorySpace {
     return (temporaryPath === null ? [] : disk.list(temporaryPath))
       .filter((name) => name.includes('.tmp'))
       .reduce((sum, name) => sum + folder.sizeOf(`${temporaryPath}/${name}`), 0);
-  }
-
-  /** The undo of a volume gives way earlier than others, so less is promised. */
-  #spaceForUndo(group: GroupId): Space {
-    const { payers } = this.#parts;
-    const space = this.measure();
-    if (payers.volumeOf(group) === undefined) return space;
-    return { ...space, freeBytes: space.freeBytes - FREE_BYTES.volumeUndos + FREE_BYTES.undos };
   }
 
   #pastFloorOf(past: ForkedPast, freeBytes: number): number {

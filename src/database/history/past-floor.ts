@@ -33,7 +33,7 @@ const STEPS_MAX = 64;
 export function pastFloorOf(past: ForkedPast, histories: Histories): number {
   const { all, volumeOf, capacityBytes } = histories;
   const hasUndo = all.some(({ group, undo }) => undo !== null && volumeOf(group) !== undefined);
-  const forUndos = hasUndo ? FREE_BYTES.volumeUndos : 0;
+  const forUndos = hasUndo ? FREE_BYTES.growth : 0;
   // A fuller disk loses its history with or without the fork.
   if (capacityBytes < FREE_BYTES.history) return forUndos;
   return Math.max(forUndos, momentFloorOf(past, histories));
@@ -48,7 +48,7 @@ function momentFloorOf(past: ForkedPast, histories: Histories): number {
   let floorBytes = FREE_BYTES.history;
   for (let step = 0; step < STEPS_MAX; step++) {
     const next = nextToGo(left, histories, 'all');
-    if (next === null || floorBytes <= FREE_BYTES.temporary) return 0;
+    if (next === null || floorBytes <= FREE_BYTES.growth) return 0;
     const file = next.files.shift();
     if (!keepsMoment(next, past, histories)) break;
     if (file !== undefined)

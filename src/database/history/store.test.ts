@@ -151,12 +151,24 @@ test('HistoryStore keeps a reserved undo beyond the default limit, until the dis
   store.close();
   const next = new HistoryStore(options);
   next.keepingOf = store.keepingOf;
-  space.free = FREE_BYTES.undos;
+  space.free = FREE_BYTES.writes;
   clock.advance(5000);
   assert.deepEqual([next.standingOf(1), indexes(1)], ['reserved', [1]]);
   space.free--;
   clock.advance(5000);
   assert.equal(next.standingOf(1), 'none');
+});
+
+test("HistoryStore gives up a database's undo only for writes that are being refused", () => {
+  const { space, store, append } = setUp(null);
+  append(1, 1);
+  store.reserve(1, { kind: 'undo', index: 1, bytes: 1000 });
+  space.free = FREE_BYTES.writes + 1000;
+  store.makeRoomFor(FREE_BYTES.growth);
+  store.onShortage(space.free);
+  assert.equal(store.standingOf(1), 'reserved');
+  store.onShortage(space.free + 1);
+  assert.equal(store.standingOf(1), 'none');
 });
 
 test('HistoryStore does not evict a group while its last state is replaced', async () => {
@@ -166,7 +178,7 @@ test('HistoryStore does not evict a group while its last state is replaced', asy
   for (const path of [base.db, base.state, '/data/entries']) disk.open(path, 'create').close();
   append(1, 1);
   store.reserve(1, { kind: 'undo', index: 0, bytes: 1000 });
-  space.free = FREE_BYTES.undos;
+  space.free = FREE_BYTES.writes;
   const adoption = finished(store.adoptEnd(1, { entries: '/data/entries', base }));
   while (clock.now() < MINUTE_MS && disk.exists('/data/entries')) clock.advance(100);
   await adoption;
@@ -255,7 +267,7 @@ test('HistoryStore counts all dead blobs in a set limit, and by default only rec
 
 test('HistoryStore waits for the collector before more history gives way to the disk', () => {
   const { clock, space, indexes } = setUpBlobs(null, () => 1);
-  space.free = FREE_BYTES.files;
+  space.free = FREE_BYTES.history / 2;
   clock.advance(MINUTE_MS);
   assert.equal(indexes(1)[0], 12);
 });
@@ -263,7 +275,7 @@ test('HistoryStore waits for the collector before more history gives way to the 
 test("HistoryStore keeps a volume's undo with its blobs, until the files need the space", () => {
   const { clock, space, store, indexes } = setUpBlobs(GIB, () => 1);
   store.reserve(1, { kind: 'undo', index: 10, bytes: 1000 });
-  space.free = FREE_BYTES.volumeUndos;
+  space.free = FREE_BYTES.growth;
   clock.advance(5000);
   assert.deepEqual([store.standingOf(1), indexes(1).length], ['reserved', 10]);
   space.free--;
@@ -276,7 +288,7 @@ test('HistoryStore deletes a rebuilt state before a full disk takes any history'
   using pages = new PageFile(disk, '/data/past.tmp');
   pages.makeExpendable(store.rebuilt);
   append(1, 1);
-  disk.freeBytes = () => (disk.exists(pages.path) ? FREE_BYTES.undos - 1 : FREE_BYTES.history);
+  disk.freeBytes = () => (disk.exists(pages.path) ? FREE_BYTES.writes - 1 : FREE_BYTES.history);
   assert.throws(() => pages.fill(2000, new Uint8Array(4096)), { code: 'disk-full' });
   clock.advance(5000);
   assert.deepEqual(indexes(1), [1]);

@@ -42,7 +42,7 @@ async function send(disk: MemoryDisk, midway: () => Promise<void>): Promise<void
 }
 
 function diskFor(files: number): MemoryDisk {
-  const capacityBytes = FREE_BYTES.temporary + files * PAGES * PAGE_BYTES;
+  const capacityBytes = FREE_BYTES.growth + files * PAGES * PAGE_BYTES;
   const disk = new MemoryDisk({ capacityBytes, later: (run) => void setImmediate(run) });
   disk.makeDirectory('/data');
   return disk;
@@ -58,7 +58,7 @@ test('Upload.receive() refuses a file that fits only in the room of an earlier o
 test('Upload.receive() gives its room back when the sender fails', async () => {
   const disk = diskFor(1);
   const fail = (): Promise<void> => {
-    assert.equal(accountOf(disk).unpromisedBytes('/data'), FREE_BYTES.temporary);
+    assert.equal(accountOf(disk).unpromisedBytes('/data'), FREE_BYTES.growth);
     return Promise.reject(new Error('The sender has left'));
   };
   await assert.rejects(send(disk, fail), /The sender has left/);

@@ -9,7 +9,7 @@ export function databaseDiskOf(account: DiskAccount, directory: string): Databas
   return {
     leftBytes: () => {
       const bytes = leftBytes();
-      if (bytes >= FREE_BYTES.temporary) return bytes;
+      if (bytes >= FREE_BYTES.growth) return bytes;
       // The free space does not show what checkpoints are about to write.
       account.makeRoomFor(0);
       return leftBytes();

@@ -4,7 +4,6 @@
  * work of an earlier attempt.
  */
 
-import { accountOf } from '../../base/disk/account.ts';
 import { must } from '../../base/pure/assert.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { Access } from '../../cluster/archive/encrypted-store.ts';
@@ -48,8 +47,7 @@ export async function finishRecovery(
   recovery: Recovery,
   access: Access | null,
 ): Promise<void> {
-  const { scope, logger, node } = given;
-  using _room = accountOf(node.opened.disk).useRoomOfRecovery();
+  const { scope, logger } = given;
   const plan = must(recovery.plan, () => 'The recovery has no plan');
   const parts = {
     ...given,

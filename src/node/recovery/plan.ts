@@ -1,6 +1,5 @@
 /** Makes the plan of a recovery from a stopped node. It changes none of the node's files. */
 
-import { accountOf } from '../../base/disk/account.ts';
 import { must } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
@@ -52,7 +51,6 @@ export interface Planner {
 export async function plannerFor(survivor: Survivor, request: PlanRequest): Promise<Planner> {
   const { preference, acceptsLoss } = request;
   const { found, unfinished } = survivor;
-  using _room = accountOf(survivor.ports.disk).useRoomOfRecovery();
   const kept = new KeptGroups(survivor);
   const { makePages, hasState } = kept;
   // An interrupted recovery may have replaced databases, but has kept copies of their states.
@@ -64,7 +62,6 @@ export async function plannerFor(survivor: Survivor, request: PlanRequest): Prom
     return survived && withDigests(survived, kept);
   };
   const withArchive = async (reader: Reader): Promise<Planned> => {
-    using _roomAgain = accountOf(survivor.ports.disk).useRoomOfRecovery();
     const { manifest } = reader;
     const survived = must(
       survivedFor(manifest.cluster),

@@ -159,7 +159,7 @@ function replayCopy({ disk, path, replay }: ConvertOptions, from: string, tail: 
   const endings = ['', '-wal'].filter((ending) => disk.exists(from + ending));
   const sizes = endings.map((ending) => withFile(disk, from + ending, (file) => file.size()));
   // Later, the node needs space for a snapshot and a new `main.db` at the same time.
-  accountOf(disk).requireRoom(path, 2 * sizes.reduce((sum, size) => sum + size, 0), 'copy');
+  accountOf(disk).requireRoom(path, 2 * sizes.reduce((sum, size) => sum + size, 0), 'new');
   for (const ending of endings) copyFile(disk, from + ending, copy + ending);
   const replayed = replay(copy, tail);
   if (replayed.kind === 'done') withFile(disk, copy, (file) => file.sync());

@@ -41,6 +41,32 @@ test('SpaceWatch reports once when space runs low, and once when there is enough
   assert.deepEqual([watch.low, told], [false, [true, false]]);
 });
 
+test('SpaceWatch asks for room before it refuses writes, and until they resume', () => {
+  const { clock, disk, told, watch } = setup(33);
+  const asked = new Set<number>();
+  let undoBytes = 2 * MIB;
+  watch.onShortage = (neededBytes) => {
+    asked.add(neededBytes / MIB);
+    disk.capacityBytes += undoBytes;
+    undoBytes = 0;
+  };
+  watch.start();
+  disk.capacityBytes = 31 * MIB;
+  clock.advance(1000);
+  assert.deepEqual([told, [...asked]], [[], [32]]);
+  watch.promisedBytes = () => 2 * MIB;
+  clock.advance(1000);
+  assert.deepEqual([told, [...asked]], [[true], [32, 34, 38]]);
+});
+
+test('SpaceWatch asks for no room on a disk that only a promise fills', () => {
+  const { errors, watch } = setup(100);
+  watch.promisedBytes = () => 90 * MIB;
+  watch.onShortage = () => assert.fail('An undo would go for a write that may be rolled back');
+  watch.start();
+  assert.deepEqual([watch.low, errors], [true, []]);
+});
+
 test('SpaceWatch immediately reports a disk that is full at startup', () => {
   const { told, watch } = setup(1);
   watch.start();

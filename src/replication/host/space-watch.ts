@@ -1,6 +1,6 @@
 import { accountOf } from '../../base/disk/account.ts';
 import type { Disk } from '../../base/disk/disk.ts';
-import { bytesOfAmount, FREE_BYTES } from '../../base/disk/free-space.ts';
+import { bytesOfAmount, FREE_BYTES, MARGIN_BYTES } from '../../base/disk/free-space.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import type { DiskAmount } from '../../base/pure/disk-amount.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
@@ -15,9 +15,6 @@ import { Scope } from '../../base/system/scope.ts';
  */
 const CHECK_INTERVAL_MS = 250;
 const LOOK_MS_MAX = 5000;
-
-/** Extra free space required before writes resume, to avoid flapping. */
-const MARGIN_BYTES = 4 * 1024 * 1024;
 
 /** The settings and callbacks of `SpaceWatch`. */
 export interface SpaceWatchOptions {
@@ -45,6 +42,8 @@ export class SpaceWatch {
   promisedBytes: () => number = () => 0;
   /** A replaceable callback after each periodic check that finds the disk below the line. */
   onBelowLine: () => void = () => {};
+  /** A replaceable callback that may still free space, before a check refuses writes. */
+  onShortage: (neededBytes: number) => void = () => {};
   readonly #options: SpaceWatchOptions;
   readonly #unopened = new Set<GroupId>();
   #journalLow = false;
@@ -129,10 +128,18 @@ export class SpaceWatch {
   #measure(): void {
     const { disk, path, keepFree } = this.#options;
     const before = this.low;
-    this.#freeBytes = accountOf(disk).freeBytes(path);
+    const account = accountOf(disk);
+    const markBytes = FREE_BYTES.writes + (this.#diskLow ? MARGIN_BYTES : 0);
+    const neededBytes = markBytes + this.promisedBytes();
+    this.#freeBytes = account.freeBytes(path);
+    // A large promise may yet be rolled back, so alone it costs no undo.
+    const urgentBytes = Math.min(neededBytes, FREE_BYTES.growth);
+    if (this.#freeBytes < urgentBytes) {
+      this.onShortage(urgentBytes);
+      this.#freeBytes = account.freeBytes(path);
+    }
     this.#keepFreeBytes = bytesOfAmount(disk, path, keepFree);
-    const leftBytes = this.#freeBytes - this.promisedBytes();
-    this.#diskLow = leftBytes < FREE_BYTES.writes + (this.#diskLow ? MARGIN_BYTES : 0);
+    this.#diskLow = this.#freeBytes < neededBytes;
     this.#tell(before);
   }
 

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 
 import { accountOf } from '../../base/disk/account.ts';
-import { FREE_BYTES } from '../../base/disk/free-space.ts';
+import { LEFT_BYTES } from '../../base/disk/account.ts';
 import { MemoryDisk } from '../../base/disk/memory-disk.ts';
 import { CONFIG, TestClock } from './harness.suite.ts';
 import type { PartialSnapshot } from './partial-snapshot.ts';
@@ -414,7 +414,7 @@ test('forget() leaves no file of a snapshot that is being finished, at any step'
 
 /** Returns a store that has room for one and a half snapshots. */
 function tightStore(fixture: Fixture): SnapshotStore {
-  fixture.disk.capacityBytes = FREE_BYTES.temporary + 1.5 * STATE.length;
+  fixture.disk.capacityBytes = LEFT_BYTES.copy + 1.5 * STATE.length;
   return fixture.open();
 }
 

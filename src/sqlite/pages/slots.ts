@@ -235,7 +235,7 @@ export class Slots implements FrameHolder {
     // The sweep also counts the one page that may not move.
     const victims = this.#sweep(missing + 1, { rounds: 1 });
     // The last space is for the journal, and for the checkpoint that frees the temporary file.
-    const hasRoom = victims.length > 0 && this.#freeBytes() >= FREE_BYTES.temporary;
+    const hasRoom = victims.length > 0 && this.#freeBytes() >= FREE_BYTES.growth;
     this.#spillAll(hasRoom ? victims : []);
   }
 

@@ -146,7 +146,7 @@ export class Conversions {
     const { outbox, usage } = this.#context;
     const { inode } = finder;
     this.#context.pauses.checkTurn(finder);
-    yield* this.#context.allowance.take('conversions', inode.size + finder.companionBytes);
+    yield* this.#context.allowance.take('rewrites', inode.size + finder.companionBytes);
     this.#formerTokens.set(inode, finder.main.link.token);
     yield* this.#contents.copyToBlocks(inode);
     yield* this.publishCompanions(finder);

@@ -68,7 +68,7 @@ export class SqliteNames {
     const finder = contents.finders.get(inode);
     if (finder === undefined || finder.companions.size === 0) return;
     if (inode.links > 1) return yield* conversions.toBytes(finder);
-    yield* this.#parts.context.allowance.take('conversions', finder.companionBytes);
+    yield* this.#parts.context.allowance.take('rewrites', finder.companionBytes);
     yield* conversions.publishCompanions(finder);
   }
 

@@ -76,7 +76,7 @@ export class Tree {
 
   /** Makes an inode at a free name. @throws {FileError} `ENOSPC` */
   *create(slot: Slot, given: NewInode, home: Home): Steps<Inode> {
-    const use = companionOf(slot.name) === null ? 'files' : 'conversions';
+    const use = companionOf(slot.name) === null ? 'files' : 'rewrites';
     if (home === 'store') yield* this.#context.allowance.take(use, PAGE_BYTES);
     const { usage, limits, nowNs, excluded } = this.#context;
     const access = inheritedAccess(slot.parent.xattrs, given);

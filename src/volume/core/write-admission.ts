@@ -26,7 +26,7 @@ export function admitWrite(
     const { finder } = state;
     const isCheckpoint = finder.journal === 'idle' && finder.isJournaled({ position, length });
     if (isInside && (isCheckpoint || finder.isRollingBack)) return NO_STEPS;
-    if (isCheckpoint) return allowance.take('conversions', length);
+    if (isCheckpoint) return allowance.take('rewrites', length);
     return admitPages(allowance, finder, { bytes: length, toWal: null, grows });
   }
   if (state.kind === 'companion') {
@@ -39,7 +39,7 @@ export function admitWrite(
   if (role === 'shm' && inode.home === 'scratch') return NO_STEPS;
   if (inode.home !== 'store') return allowance.take(isInside ? 'changes' : 'local', length);
   // This may be the rollback of a SQLite file that is stored as bytes.
-  if (state.kind === 'main' && isInside) return allowance.take('conversions', length);
+  if (state.kind === 'main' && isInside) return allowance.take('rewrites', length);
   // A program does not learn that the pages of its mapping were refused, unless it syncs them.
   const isUrgent = role !== undefined || write.isMapped;
   return allowance.take(isUrgent ? 'sqliteFiles' : 'files', length);

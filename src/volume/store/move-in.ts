@@ -35,11 +35,8 @@ export interface MoveInSource {
   readonly driven: ReadonlyMap<string, string>;
   /** The nodes that run the same application. */
   readonly applications: readonly KnownApplication[];
-  /**
-   * Gets the size of all content so far, before each piece is written. It may refuse that. Returns
-   * whether the space is claimed.
-   */
-  readonly claim?: (bytes: number) => Promise<boolean>;
+  /** Gets the size of all content so far, before each piece is written. It may refuse that. */
+  readonly claim?: (bytes: number) => Promise<void>;
 }
 
 /** Further SQLite files that stay bytes, and links that lead out, are not named in the log. */
@@ -276,11 +273,9 @@ export class MoveIn {
     if (isCopied && readAgain !== undefined) await this.#store.durable();
   }
 
-  async #checkRoom(usualUse: RoomUse, bytes: number): Promise<void> {
+  async #checkRoom(use: RoomUse, bytes: number): Promise<void> {
     const { account } = this.#store;
-    const isClaimed = await this.#source.claim?.(this.#writtenBytes);
-    // History gives way only after a claimed copy, which borrows from the reserve until then.
-    const use = isClaimed === true ? 'conversions' : usualUse;
+    await this.#source.claim?.(this.#writtenBytes);
     if ((await account.grant({ use, bytes, commit: null }))[use] < bytes)
       throw this.#refusal(`the disk of node ${account.report.node} is full. Free some space`);
   }

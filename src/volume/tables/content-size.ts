@@ -1,6 +1,5 @@
 /** Estimates the disk space that the files of a new volume take on each node. */
 
-import { FREE_BYTES } from '../../base/disk/free-space.ts';
 import { storedBytesOf } from '../../database/blobs/format.ts';
 import type { CopySize } from '../../database/history/copy-claims.ts';
 
@@ -27,9 +26,4 @@ export function copySizeOf({ blobBytes, pageBytes }: ContentSize): CopySize {
     bytes: storedBytesOf({ from: 0, to: blobBytes }) + pageBytes,
     extraBytes: Math.min(3 * pageBytes, IN_TRANSIT_BYTES),
   };
-}
-
-/** Returns the free space below which a volume takes no such content. */
-export function volumeFloorOf({ blobBytes }: ContentSize): number {
-  return blobBytes > 0 ? FREE_BYTES.files : FREE_BYTES.sqliteFiles;
 }

@@ -68,6 +68,6 @@ export function noRoomText(
   bytes: number,
 ): string {
   const ids = idsIn(full, presence.members).join(', ');
-  const needed = Math.ceil((bytes + FREE_BYTES.temporary) / 2 ** 20);
+  const needed = Math.ceil((bytes + FREE_BYTES.growth) / 2 ** 20);
   return `no room on ${ids}. A copy needs ${needed} MiB of disk space. Free some, or add a node`;
 }

@@ -16,7 +16,7 @@ function landscapeWith(placement: Placement | null, receivedBytes = 0) {
     isPresent: () => true,
     lost: new Set(),
     sick: new Set(),
-    freeBytes: new Map([['b', FREE_BYTES.temporary + 40]]),
+    freeBytes: new Map([['b', FREE_BYTES.growth + 40]]),
     sizes: new Map([[1, 100]]),
     received: new Map([['b', new Map([[1, receivedBytes]])]]),
     verdicts: new Map(),

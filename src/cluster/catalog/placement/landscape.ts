@@ -80,12 +80,12 @@ export class Landscape {
   /** The bytes that a node can still take. It has no limit if it has not reported its space. */
   roomOn(node: Incarnation): number {
     const freeBytes = this.presence.freeBytes.get(node) ?? Infinity;
-    return freeBytes - FREE_BYTES.temporary - (this.#bookedBytes.get(node) ?? 0);
+    return freeBytes - FREE_BYTES.growth - (this.#bookedBytes.get(node) ?? 0);
   }
 
   /** The bytes that a node can take before it deletes history for them. */
   spareOn(node: Incarnation): number {
-    return this.roomOn(node) + FREE_BYTES.temporary - FREE_BYTES.history;
+    return this.roomOn(node) + FREE_BYTES.growth - FREE_BYTES.history;
   }
 
   hasRoom(node: Incarnation, need: Need): boolean {

@@ -159,7 +159,7 @@ test('a witness writes no file while the voters with data keep up', () => {
 
 test('a witness without room gives up, and says so until the voter has caught up', () => {
   const cluster = withHandoff();
-  cluster.node('c').disk.capacityBytes = FREE_BYTES.handoff;
+  cluster.node('c').disk.capacityBytes = FREE_BYTES.history;
   cluster.until(() => copyOnWitness(cluster).hasGivenUp);
   assert.equal(copyOnWitness(cluster).keptBytes, 0);
   connectOnly(cluster, 'b', 'c');
@@ -176,9 +176,9 @@ test('a witness without room gives up, and says so until the voter has caught up
 function withGap(): TestCluster {
   const cluster = withHandoff();
   const { disk } = cluster.node('c');
-  disk.capacityBytes = FREE_BYTES.handoff;
+  disk.capacityBytes = FREE_BYTES.history;
   cluster.until(() => copyOnWitness(cluster).hasGivenUp);
-  disk.capacityBytes = 2 * FREE_BYTES.handoff;
+  disk.capacityBytes = 2 * FREE_BYTES.history;
   return cluster;
 }
 
@@ -236,7 +236,7 @@ test('a witness without room first gives up a group that already has a gap', () 
   countAndCompact(cluster, SECOND, 'x'.repeat(100_000));
   countAndCompact(cluster, THIRD, 'x'.repeat(200_000));
   assert.ok(copyOnWitness(cluster).keptBytes > 0);
-  const roomBytes = disk.freeBytes(storage.directory.path) - FREE_BYTES.handoff;
+  const roomBytes = disk.freeBytes(storage.directory.path) - FREE_BYTES.history;
   disk.capacityBytes -= roomBytes + 50_000;
   cluster.until(() => copyOnWitness(cluster).keptBytes === 0);
   cluster.clock.advance(2000);
@@ -246,7 +246,7 @@ test('a witness without room first gives up a group that already has a gap', () 
 test('a witness without room keeps what may be the last copy', () => {
   const cluster = withHandoff();
   cluster.network.partition();
-  cluster.node('c').disk.capacityBytes = FREE_BYTES.handoff;
+  cluster.node('c').disk.capacityBytes = FREE_BYTES.history;
   cluster.clock.advance(10_000);
   connectOnly(cluster, 'b', 'c');
   assert.equal(leads(cluster, 'b').count(SECOND, 'x'), '3');

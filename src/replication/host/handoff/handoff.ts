@@ -125,7 +125,7 @@ export class Handoff {
   /** Whether the witness can keep so many more bytes. @throws {QuorliteError} `disk` */
   hasRoomFor(bytes: number): boolean {
     const space = this.#space();
-    return bytes <= Math.min(handoffRoomOf(space), space.freeBytes - FREE_BYTES.temporary);
+    return bytes <= Math.min(handoffRoomOf(space), space.freeBytes - FREE_BYTES.growth);
   }
 
   /** Returns the files of a group, oldest first. The list may change with them. */

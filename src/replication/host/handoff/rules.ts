@@ -64,7 +64,7 @@ export function unbrokenAfter(files: readonly HandoffFile[], logStart: Index): I
 
 /** Returns how many more bytes the witness can keep. It is negative beyond the limit. */
 export function handoffRoomOf({ freeBytes, keptBytes, trailingBytes }: HandoffSpace): number {
-  return Math.max(freeBytes - FREE_BYTES.handoff, trailingBytes - keptBytes);
+  return Math.max(freeBytes - FREE_BYTES.history, trailingBytes - keptBytes);
 }
 
 /** Writers slow down once half of the room is used, but only for a voter that gains by it. */
@@ -72,8 +72,7 @@ export function handoffCourseOf(space: HandoffSpace): HandoffCourse {
   const { freeBytes, keptBytes, files, isVoterCatchingUp } = space;
   const room = handoffRoomOf(space);
   if (files > FILES_MAX) return { kind: 'give up' };
-  if (room < 0 && (!isVoterCatchingUp || freeBytes < FREE_BYTES.slowedHandoff))
-    return { kind: 'give up' };
+  if (room < 0 && (!isVoterCatchingUp || freeBytes < FREE_BYTES.growth)) return { kind: 'give up' };
   if (room >= keptBytes || !isVoterCatchingUp) return { kind: 'keep' };
   return { kind: 'slow', bytesPerMs: Math.max(BYTES_PER_MS_MIN, room / HORIZON_MS) };
 }

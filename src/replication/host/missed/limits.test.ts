@@ -12,7 +12,9 @@ test('missedRoomOf() shrinks with the free space, and keeps a little at the line
     { trailing: 8, free: 5400, keepFree: 5000, kept: 0, room: 100 },
     { trailing: 8, free: 5000, keepFree: 5000, kept: 100, room: -36 },
     { trailing: 8, free: 4000, keepFree: 5000, kept: 1, room: 63 },
-    { trailing: 8, free: 190, keepFree: 0, kept: 2, room: -2 },
+    { trailing: 8, free: 256, keepFree: 0, kept: 0, room: 64 },
+    { trailing: 8, free: 120, keepFree: 0, kept: 40, room: -8 },
+    { trailing: 8, free: 62, keepFree: 0, kept: 2, room: -2 },
   ]) {
     const space = { freeBytes: free * MIB, keepFreeBytes: keepFree * MIB };
     assert.equal(missedRoomOf({ trailingBytes: trailing * MIB }, space, kept * MIB), room * MIB);

@@ -13,6 +13,9 @@ const LEAST_FACTOR = 8;
 /** The files take at most this part of the space that they and history compete for. */
 const SPARE_SHARE = 1 / 4;
 
+/** Once history is gone, they take this part of the room for growth, and so end before any undo. */
+const TIGHT_SHARE = 1 / 3;
+
 /** The settings that bound the files. */
 export interface MissedLimits {
   readonly trailingBytes: number;
@@ -36,7 +39,9 @@ export function missedRoomOf(limits: MissedLimits, space: MissedSpace, keptBytes
   const usableBytes = space.freeBytes + keptBytes;
   const spareBytes = usableBytes - Math.max(FREE_BYTES.history, space.keepFreeBytes);
   // History may hold the disk at its line for months, and a snapshot would need far more room.
-  const leastBytes = Math.min(LEAST_FACTOR * limits.trailingBytes, usableBytes - FREE_BYTES.missed);
+  const aboveBytes = Math.max(0, usableBytes - FREE_BYTES.history);
+  const belowBytes = TIGHT_SHARE * (usableBytes - aboveBytes - FREE_BYTES.growth);
+  const leastBytes = Math.min(LEAST_FACTOR * limits.trailingBytes, aboveBytes + belowBytes);
   const diskBytes = Math.max(leastBytes, SPARE_SHARE * spareBytes);
   return Math.min(nodeBytesMaxOf(limits), diskBytes) - keptBytes;
 }

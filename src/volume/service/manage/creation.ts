@@ -4,6 +4,7 @@
  * earlier one has left, which then can neither write nor finish.
  */
 
+import { FREE_BYTES } from '../../../base/disk/free-space.ts';
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import { loggerOfWarnings } from '../../../base/pure/logger.ts';
 import { abortable } from '../../../base/system/abortable.ts';
@@ -23,7 +24,7 @@ import { MODE } from '../../core/inode.ts';
 import { type Notice, ROOT } from '../../core/protocol.ts';
 import { NO_XATTRS } from '../../core/xattrs.ts';
 import { MoveIn, type MoveInSource } from '../../store/move-in.ts';
-import { type ContentSize, copySizeOf, volumeFloorOf } from '../../tables/content-size.ts';
+import { type ContentSize, copySizeOf } from '../../tables/content-size.ts';
 import { VOLUME_SETTINGS, whenSwitched } from '../../tables/databases.ts';
 import type { VolumeParts } from '../../tables/group.ts';
 import type { SourceEntry } from '../../tables/local-folder.ts';
@@ -104,7 +105,7 @@ export async function createVolume(
 
 /** @throws {QuorliteError} `disk-full` if a client's folder of that size would not fit */
 export async function checkUploadFits(parts: CreationParts, size: ContentSize): Promise<void> {
-  using room = openRoom(parts, { origin: 'client', size });
+  using room = openRoom(parts, { origin: 'client' });
   await room.require(copySizeOf(size));
   await room.confirm();
 }
@@ -193,10 +194,10 @@ async function dropUnfinished(
 
 function openRoom(
   { operations }: CreationParts,
-  { origin, size, past }: Pick<NewVolume, 'origin' | 'size' | 'past'>,
+  { origin, past }: Pick<NewVolume, 'origin' | 'past'>,
 ): CopyRoom {
   const alternative = ALTERNATIVES[origin];
-  return operations.rooms.open({ volumeFloorBytes: volumeFloorOf(size), past, alternative });
+  return operations.rooms.open({ volumeFloorBytes: FREE_BYTES.growth, past, alternative });
 }
 
 async function createMetadata(parts: CreationParts, wanted: NewVolume): Promise<DatabaseRecord> {
@@ -244,10 +245,9 @@ async function fill(
     fingerprint: null,
     driven: new Map(),
     applications: [],
-    claim: async (bytes: number): Promise<boolean> => {
+    claim: async (bytes: number): Promise<void> => {
       if (bytes > room.bytes)
         await room.require({ ...copySizeOf(size), bytes: bytes + Math.min(bytes, AHEAD_BYTES) });
-      return room.isClaimed;
     },
   };
   const moving = new MoveIn(store, source, { clock, logger });

@@ -6,7 +6,7 @@
  * round looks at both again in the turn of the event loop in which it deletes.
  */
 
-import { FREE_BYTES } from '../../../base/disk/free-space.ts';
+import { FREE_BYTES, NEARLY_FULL_BYTES } from '../../../base/disk/free-space.ts';
 import { finished } from '../../../base/disk/task.ts';
 import type { GroupId } from '../../../base/pure/ids.ts';
 import type { DatabaseRecord } from '../../../cluster/catalog/records.ts';
@@ -226,7 +226,7 @@ export class BlobCollection {
     const { core } = replica;
     const isKeptAnyway = (id: BlobId): boolean => this.#inStates.has(id);
     const { blobs, history, isWitness, opened } = this.#parts.node;
-    const isFull = opened.space.freeBytes < FREE_BYTES.volumeUndos;
+    const isFull = opened.space.freeBytes < NEARLY_FULL_BYTES;
     const isShort = !isWitness && (isFull || history.line.threatensUndos);
     const point = compactionPointOf(uses, isKeptAnyway, isShort ? 0 : blobs.trailingBytes);
     if (point === null) return;

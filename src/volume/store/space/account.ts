@@ -35,11 +35,11 @@ import { type AdmissionFacts, refusalOf } from './refusal.ts';
 import {
   dueBytesOf,
   fits,
+  fitsAtOnce,
   fullestNeeded,
   type MetadataSpace,
   placementOf,
   roomOf,
-  shouldShrink,
   witnessBytesOf,
 } from './room.ts';
 
@@ -109,9 +109,9 @@ export class SpaceAccount {
     return placementOf(this.#facts('now'));
   }
 
-  /** See `shouldShrink`. */
+  /** Whether the disks should get the metadata's free pages, which SQLite files cannot use. */
   get wantsShrinking(): boolean {
-    return shouldShrink(this.#facts('soon'));
+    return this.#facts('soon').sharedBytes < FREE_BYTES.history;
   }
 
   get report(): RoomReport {
@@ -172,8 +172,7 @@ export class SpaceAccount {
 
   /** Whether the disks take `bytes` more in new files. Free pages do not count. */
   async hasRoom(bytes: number): Promise<boolean> {
-    const needed = bytes + FREE_BYTES.files - FREE_BYTES.sqliteFiles;
-    const wish = { use: 'sqliteFiles', bytes: needed, commit: null } as const;
+    const wish = { use: 'sqliteFiles', bytes, commit: null } as const;
     return fits(wish, await this.#admit(wish));
   }
 
@@ -203,7 +202,7 @@ export class SpaceAccount {
     const now = this.#facts('now');
     if (fits(wish, now)) return now;
     const unbooked = { ...now, backlogBytes: this.#options.backlogBytes() };
-    if (roomOf(unbooked)[wish.use] < dueBytesOf(wish)) return now;
+    if (!fitsAtOnce(wish, unbooked)) return now;
     const facts = { ...this.#facts('discarded'), ownBytes: now.ownBytes };
     // The mount writes faster than the history's sweep comes.
     if (fits(wish, facts)) makeRoom(this.#parts, dueBytesOf(wish));

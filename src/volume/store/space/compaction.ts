@@ -171,7 +171,7 @@ export class MetadataCompaction {
         `its names and small files take ${Math.ceil(usedBytes / PIECE_BYTES)} MiB, and the limit ` +
         `is ${Math.floor(bytesMax / PIECE_BYTES)} MiB. See: quorlite help volume-space.md`
       );
-    return this.#parts.account.room.conversions < PAGE_COPIES * usedBytes ? NO_ROOM : null;
+    return this.#parts.account.room.rewrites < PAGE_COPIES * usedBytes ? NO_ROOM : null;
   }
 
   #between<T>(task: () => Promise<T>): Promise<T> {

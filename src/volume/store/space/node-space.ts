@@ -43,6 +43,9 @@ export class SpaceSurvey {
     this.#parts = parts;
     this.#peers = new Peers(node, TOPIC.volumeRoom, () => {
       if (space.freeBytes < FREE_BYTES.history && !disks.hangs) shortenFiles(node);
+      // The volume that asks waits for this node's undos, which the next sweep would delete.
+      if (space.freeBytes < FREE_BYTES.history && this.freeBytes < FREE_BYTES.growth)
+        makeRoom(parts, 0);
       const own = { ...this.own, bookedBytes: this.bookedBytes };
       return Promise.resolve(encodeText(JSON.stringify(own)));
     });

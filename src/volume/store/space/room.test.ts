@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { placementOf, type RoomFacts, roomOf, shouldShrink } from './room.ts';
+import { fitsAtOnce, placementOf, type RoomFacts, roomOf } from './room.ts';
 
 const MIB = 1_048_576;
 
@@ -16,14 +16,22 @@ function factsOf({ disk = 1000, used = 1, free = 0 }): RoomFacts {
   };
 }
 
-test('shouldShrink() keeps the free pages that the reserve of the disk would swallow', () => {
-  const decisions = [500, 127, 110, 96].map((disk) => shouldShrink(factsOf({ disk, free: 20 })));
-  assert.deepEqual(decisions, [false, true, false, true]);
+test('roomOf() leaves room for deleting rows on a disk that takes no growth', () => {
+  const { files, local, sqliteFiles, rewrites, changes } = roomOf(factsOf({ disk: 64 }));
+  assert.deepEqual([files, local, sqliteFiles], [0, 0, 0]);
+  assert.deepEqual([rewrites / MIB, changes / MIB], [24, 32]);
+});
+
+test('fitsAtOnce() lets one piece cross the mark of growth, and the next one wait', () => {
+  const wish = { use: 'files', bytes: 8 * MIB, commit: null } as const;
+  const answers = [65, 64, 63.9].map((disk) => fitsAtOnce(wish, factsOf({ disk })));
+  assert.deepEqual(answers, [true, true, false]);
+  assert.equal(fitsAtOnce(wish, { ...factsOf({ disk: 64 }), backlogBytes: 24 * MIB }), false);
 });
 
 test('a large folder sends writes to blobs, and refuses them before its database is full', () => {
   const results = [31, 32, 56]
     .map((gibibytes) => factsOf({ used: gibibytes * 1024 }))
     .map((facts) => `${placementOf(facts)}: ${roomOf(facts).files / MIB}`);
-  assert.deepEqual(results, ['by size: 872', 'blobs: 872', 'blobs: 0']);
+  assert.deepEqual(results, ['by size: 936', 'blobs: 936', 'blobs: 0']);
 });

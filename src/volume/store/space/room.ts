@@ -1,6 +1,7 @@
 /** How much a volume may still write. Nothing here does I/O. */
 
-import { FREE_BYTES } from '../../../base/disk/free-space.ts';
+import { LEFT_BYTES } from '../../../base/disk/account.ts';
+import { FREE_BYTES, MARGIN_BYTES } from '../../../base/disk/free-space.ts';
 import { neededBytesOf } from '../../core/commit-room.ts';
 import { PIECE_BYTES, type Room, type RoomWish, type Surplus } from '../../core/protocol.ts';
 import type { Placement } from '../../tables/blob-writer.ts';
@@ -30,14 +31,16 @@ export function roomOf(facts: RoomFacts): Room {
   const { ownBytes, sharedBytes, backlogBytes, spareBytes, metadata } = facts;
   const above = (reserve: number): number => Math.max(0, sharedBytes - reserve - backlogBytes);
   const inMetadata = metadata.usedBytes < METADATA_BYTES_MAX ? Infinity : 0;
+  const growth = above(FREE_BYTES.growth);
+  // No node may refuse the blobs or the copy of a call that has been accepted.
+  const rewrites = above(LEFT_BYTES.copy + MARGIN_BYTES);
   // Free pages take bytes without a larger file, but the log and its checkpoint need some space.
-  const reusable = above(FREE_BYTES.conversions) > 0 ? metadata.freeBytes - backlogBytes : 0;
+  const reusable = rewrites > 0 ? metadata.freeBytes - backlogBytes : 0;
   return {
-    files: Math.min(inMetadata, above(FREE_BYTES.files) + Math.max(0, reusable)),
-    local: Math.max(0, ownBytes - FREE_BYTES.files),
-    sqliteFiles: above(FREE_BYTES.sqliteFiles),
-    conversions: above(FREE_BYTES.conversions),
-    rewrites: above(FREE_BYTES.rewrites),
+    files: Math.min(inMetadata, growth + Math.max(0, reusable)),
+    local: Math.max(0, ownBytes - FREE_BYTES.growth),
+    sqliteFiles: growth,
+    rewrites,
     changes: Math.max(0, ownBytes - FREE_BYTES.writes),
     deletions: Math.max(spareBytes, ownBytes - FREE_BYTES.writes),
   };
@@ -56,20 +59,21 @@ export function dueBytesOf({ use, bytes }: RoomWish): number {
   return use === 'local' || use === 'changes' ? bytes : Math.min(bytes, PIECE_BYTES);
 }
 
-/** Returns where the next transaction must put its bytes, so that they fit. */
-export function placementOf({ sharedBytes, metadata }: RoomFacts): Placement {
-  if (sharedBytes < FREE_BYTES.files && metadata.freeBytes >= PIECE_BYTES) return 'blocks';
-  return metadata.usedBytes < BLOCKS_BYTES_MAX ? 'by size' : 'blobs';
+/**
+ * Whether the due bytes of a wish can be written before more is discarded. A node gives up undos
+ * only below the mark of growth, so the piece that crosses that mark does not wait for them.
+ */
+export function fitsAtOnce(wish: RoomWish, facts: RoomFacts): boolean {
+  const isGrowth = wish.use === 'files' || wish.use === 'sqliteFiles';
+  const room = roomOf(facts);
+  const crossingBytes = isGrowth && facts.sharedBytes >= FREE_BYTES.growth ? room.rewrites : 0;
+  return dueBytesOf(wish) <= Math.max(room[wish.use], crossingBytes);
 }
 
-/**
- * Whether the disks should get the metadata's free pages. Files can use all of those, but only the
- * disk space above their reserve. So the pages stay unless little is lost, or SQLite needs them.
- */
-export function shouldShrink({ sharedBytes, metadata }: RoomFacts): boolean {
-  if (sharedBytes >= FREE_BYTES.volumeUndos) return false;
-  const lostBytes = FREE_BYTES.files - sharedBytes;
-  return lostBytes <= metadata.freeBytes / 8 || sharedBytes < FREE_BYTES.sqliteFiles + PIECE_BYTES;
+/** Returns where the next transaction must put its bytes, so that they fit. */
+export function placementOf({ sharedBytes, metadata }: RoomFacts): Placement {
+  if (sharedBytes < FREE_BYTES.growth && metadata.freeBytes >= PIECE_BYTES) return 'blocks';
+  return metadata.usedBytes < BLOCKS_BYTES_MAX ? 'by size' : 'blobs';
 }
 
 /** Returns the fullest of the voters that a majority needs, among those that answer. */
