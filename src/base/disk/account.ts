@@ -35,7 +35,7 @@ export const LEFT_BYTES: Readonly<Record<DiskWork, number>> = {
   new: FREE_BYTES.growth,
 };
 
-/** Room that is promised to one piece of work, until it is disposed of. */
+/** Room that is promised to one piece of work, until it is disposed of. It may be renewed then. */
 export interface Reservation extends Disposable {
   /** Call it after each write. The free space now shows those bytes, so the promise shrinks. */
   onWritten(bytes: number): void;

@@ -5,6 +5,8 @@ import { accountOf } from '../../base/disk/account.ts';
 import { FREE_BYTES } from '../../base/disk/free-space.ts';
 import { MemoryDisk } from '../../base/disk/memory-disk.ts';
 import { WaitingCaller } from '../../base/pure/caller.ts';
+import type { Clock } from '../../base/pure/clock.ts';
+import { ManualClock } from '../../base/pure/manual-clock.ts';
 import { SYSTEM_CLOCK, SystemRandom } from '../../base/system/system.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import type { FileWork } from './file-job.ts';
@@ -27,8 +29,12 @@ function firstPage(): Buffer {
 }
 
 /** Sends a database, and calls `midway` when half of it has arrived. */
-async function send(disk: MemoryDisk, midway: () => Promise<void>): Promise<void> {
-  const parts = { disk, clock: SYSTEM_CLOCK, random: new SystemRandom(), directory: '/data' };
+async function send(
+  disk: MemoryDisk,
+  midway: () => Promise<void>,
+  clock: Clock = SYSTEM_CLOCK,
+): Promise<void> {
+  const parts = { disk, clock, random: new SystemRandom(), directory: '/data' };
   const options = { maxBytes: 0, convertsFts: false, caller: new WaitingCaller() };
   using upload = new Upload({ ...parts, work: NO_WORK }, options);
   const pieces = async function* (): AsyncGenerator<Uint8Array> {
@@ -63,4 +69,18 @@ test('Upload.receive() gives its room back when the sender fails', async () => {
   };
   await assert.rejects(send(disk, fail), /The sender has left/);
   assert.equal(accountOf(disk).reservedBytes, 0);
+});
+
+test('Upload.receive() leaves the room of a stalled sender to others, and asks anew', async () => {
+  const disk = diskFor(1.75);
+  const clock = new ManualClock();
+  const account = accountOf(disk);
+  using others = new DisposableStack();
+  const stall = (): Promise<void> => {
+    assert.ok(account.reservedBytes > 0);
+    clock.advance(30_000);
+    others.use(account.reserve('/data', PAGES * PAGE_BYTES));
+    return Promise.resolve();
+  };
+  await assert.rejects(send(disk, stall, clock), { code: 'disk-full' });
 });

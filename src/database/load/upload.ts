@@ -9,7 +9,7 @@ import type { Disk } from '../../base/disk/disk.ts';
 import { runTask } from '../../base/disk/task.ts';
 import { writePieces } from '../../base/disk/write-pieces.ts';
 import type { Caller } from '../../base/pure/caller.ts';
-import type { Clock } from '../../base/pure/clock.ts';
+import type { Clock, Timer } from '../../base/pure/clock.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { hexadecimal, type Random } from '../../base/pure/prng.ts';
 import type { Pieces } from '../../base/system/input.ts';
@@ -30,6 +30,9 @@ const SCRIPT_BYTES_MAX = 4 * DATABASE_BYTES_MAX;
 
 /** The free disk space is measured once for this many bytes. */
 const UNCHECKED_BYTES = 1_048_576;
+
+/** A sender that takes longer for so many bytes loses the room for the rest, until it goes on. */
+const STALLED_MS = 30_000;
 
 /** What the loads of a node need. */
 export interface UploadParts {
@@ -151,10 +154,16 @@ export class Upload implements Disposable {
 
   /** Passes pieces through, and throws as soon as they are known to exceed a limit. */
   async *#within(pieces: Pieces): AsyncGenerator<Uint8Array> {
-    const { disk, directory } = this.#parts;
+    const { disk, clock, directory } = this.#parts;
     const bytesMax = this.isScript ? SCRIPT_BYTES_MAX : bytesAllowed(this.#options.maxBytes);
     using room = accountOf(disk).begin(directory, 'new');
     let checkedBytes = 0;
+    let stall: Timer | null = null;
+    using _stall = { [Symbol.dispose]: () => stall?.cancel() };
+    const onStalled = (): void => {
+      room[Symbol.dispose]();
+      checkedBytes = 0;
+    };
     for await (const piece of pieces) {
       this.bytes += piece.length;
       const expected = Math.max(this.bytes, this.#header?.bytes ?? 0);
@@ -165,6 +174,8 @@ export class Upload implements Disposable {
       if (this.bytes > checkedBytes) {
         room.renew(expected - this.bytes + piece.length);
         checkedBytes = this.bytes + UNCHECKED_BYTES;
+        stall?.cancel();
+        stall = clock.after(STALLED_MS, onStalled);
       }
       yield piece;
       room.onWritten(piece.length);
