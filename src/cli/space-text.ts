@@ -5,8 +5,9 @@ import { bytesText } from './output.ts';
 
 /** Says what takes the disk of a node. */
 export function diskUseText(node: string, use: DiskUse): string {
+  const excluded = use.excludedBytes > 0 ? ` (${bytesText(use.excludedBytes)} excluded)` : '';
   const parts = [
-    `${bytesText(use.dataBytes)} of data and other files`,
+    `${bytesText(use.dataBytes)} of data and other files${excluded}`,
     `${bytesText(use.journalBytes)} of journal`,
     `${bytesText(use.historyBytes)} of history`,
     `${bytesText(use.freeBytes)} free (${bytesText(use.reservedBytes)} reserved)`,

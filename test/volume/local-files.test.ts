@@ -4,6 +4,8 @@ import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
 
 import type { UnprotectedFile } from '../../src/base/pure/application-report.ts';
+import type { NodeFigures } from '../../src/base/pure/node-figures.ts';
+import { diskUseText } from '../../src/cli/space-text.ts';
 import { poll, pollAnswer } from '../cluster/poll.ts';
 import { runProgram } from '../cluster/program.ts';
 import { Machines } from '../cluster/run/machines.ts';
@@ -108,6 +110,10 @@ async function countAndErase(machines: Machines): Promise<void> {
   assert.match(String(problem?.message), /the volume big is at 300 % of its size limit/);
   const sizes = /^Excluded files: +3(\.0+)? MiB on m0, 6 \w+ on m2$/m;
   await poll('the sizes', async () => sizes.exec(await ask(machines, 'volume', 'status', 'big')));
+  const answer = await fetch(`${machines.url(0)}/status`);
+  const { diskUse } = ((await answer.json()) as { figures: NodeFigures }).figures;
+  assert.ok(diskUse);
+  assert.match(diskUseText('m0', diskUse), /\(3(\.0+)? MiB excluded\)/);
 
   const [, first = ''] = /--id (\d+)/.exec(await ask(machines, 'volume', 'drop', 'big')) ?? [];
   await create();

@@ -74,6 +74,7 @@ export class DiskAccount {
   readonly #reservations = new Set<() => number>();
   readonly #claims = new Set<() => readonly ClaimedRoom[]>();
   readonly #discardables = new Set<Discardable>();
+  readonly #excluded = new Set<() => number>();
 
   constructor(disk: Disk) {
     this.#disk = disk;
@@ -87,6 +88,11 @@ export class DiskAccount {
   /** See `DiskBalance`. */
   get reservedBytes(): number {
     return sumOf(this.#reservations);
+  }
+
+  /** The length of the files that volumes keep on this machine only, as last counted. */
+  get excludedBytes(): number {
+    return sumOf(this.#excluded);
   }
 
   /** Returns what other programs see as free. Use it for figures and for `--keep-free`. */
@@ -168,6 +174,11 @@ export class DiskAccount {
   /** Counts what `leftBytes` returns as owed. Each measurement calls it, so it must be quick. */
   owe(leftBytes: () => number): Disposable {
     return addTo(this.#debts, () => leftBytes());
+  }
+
+  /** Counts what `bytes` returns as excluded files. The free space shows them already. */
+  countExcluded(bytes: () => number): Disposable {
+    return addTo(this.#excluded, () => bytes());
   }
 
   /** Adds files that give way. `makeRoomFor` asks them in the order in which they were added. */

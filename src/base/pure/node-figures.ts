@@ -34,6 +34,8 @@ export interface DiskUse {
   readonly freeBytes: number;
   /** The part of the free space that running work has yet to take. */
   readonly reservedBytes: number;
+  /** The length of the volumes' excluded files, holes included. `dataBytes` has them too. */
+  readonly excludedBytes: number;
 }
 
 /** The largest commit of new pages, and of existing ones, for which a volume's disks have room. */

@@ -29,5 +29,6 @@ function measure({ opened, history }: DatabaseNode): DiskUse | null {
     historyBytes,
     freeBytes,
     reservedBytes: account.owedBytes + account.reservedBytes,
+    excludedBytes: account.excludedBytes,
   };
 }

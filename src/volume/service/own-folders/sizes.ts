@@ -23,6 +23,11 @@ export class FolderSizes {
     this.#nextCount = scope.alarm(() => scope.spawn(this.#countAndRest()));
   }
 
+  /** The sum of the last count. */
+  get bytes(): number {
+    return this.#folders.reduce((sum, folder) => sum + this.bytesOf(folder), 0);
+  }
+
   /** Returns the result of the last count, or 0 before the first. */
   bytesOf(folder: OwnFolder): number {
     return this.#bytes.get(keyOf(folder)) ?? 0;

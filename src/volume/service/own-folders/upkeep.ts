@@ -3,6 +3,7 @@
  * the folders, and then catches up with a majority, so an outdated catalog changes nothing.
  */
 
+import { accountOf } from '../../../base/disk/account.ts';
 import { must } from '../../../base/pure/assert.ts';
 import type { ClusterId, GroupId } from '../../../base/pure/ids.ts';
 import { hexadecimal } from '../../../base/pure/prng.ts';
@@ -55,6 +56,8 @@ export class OwnFolderUpkeep {
     this.#parts = parts;
     this.#sources = sources;
     this.#sizes = new FolderSizes(parts.scope, sources.folders);
+    const counted = accountOf(parts.node.opened.disk).countExcluded(() => this.#sizes.bytes);
+    parts.scope.onStop(() => counted[Symbol.dispose]());
   }
 
   /** Returns the length of a live volume's excluded files on this machine, as last counted. */
