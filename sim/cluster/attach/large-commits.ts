@@ -1,6 +1,6 @@
 /** Staged commits of a holder that cannot lead, beside a witness and a full disk. */
 
-import { LEFT_BYTES } from '../../../src/base/disk/account.ts';
+import { accountOf, LEFT_BYTES } from '../../../src/base/disk/account.ts';
 import { FREE_BYTES } from '../../../src/base/disk/free-space.ts';
 import { must } from '../../../src/base/pure/assert.ts';
 import { recordsOf } from '../../../src/volume/tables/databases.ts';
@@ -70,20 +70,26 @@ export async function shareRoom(scene: AttachScene): Promise<void> {
   const isFilled = await Promise.race([filling, world.sleep(COMMIT_MS)]);
   scene.expect(isFilled === true, 'a commit was refused, although it had room');
   const sent = Promise.withResolvers<void>();
+  // The nodes apply the first parts, and so learn the new size of the database.
+  let unheldParts = 4;
   using _slow = intercept(
     StagedCommit.prototype,
     'shorten',
     (shorten) =>
       async function (this: StagedCommit, partsMax) {
-        await sent.promise;
+        if (unheldParts-- <= 0) await sent.promise;
         await shorten.call(this, partsMax);
       },
   );
   for (const { disk } of hosts) disk.capacity = null;
   await world.sleep(5000);
   const before = holder.roomBytes;
+  const account = accountOf(scene.partsOf(first).node.opened.disk);
+  const owedBefore = account.owedBytes;
   const staging = stage(scene, holder);
   await world.sleep(5000);
+  const promisedBytes = account.owedBytes - owedBefore + account.reservedBytes;
+  scene.expect(promisedBytes < 450_000, `a commit of 200 kB is promised ${promisedBytes} bytes`);
   for (const { volume, roomBytes } of others)
     scene.expect(before - roomBytes > 350_000, `${volume} may take the room of a staged commit`);
   sent.resolve();

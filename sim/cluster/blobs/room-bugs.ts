@@ -62,6 +62,10 @@ export const ROOM_BUGS: Readonly<Record<string, Bug>> = {
     story: 'attach/large-room',
     edits: [['volume/store/space/account.ts', 'sum + bookedBytes', 'sum']],
   },
+  'room: a staged commit books what its checkpoint is owed': {
+    story: 'attach/large-room',
+    edits: [['volume/store/space/node-space.ts', 'bytes - owedBytes()', 'bytes']],
+  },
   'room: a staged commit begins without it': {
     story: 'attach/large-room',
     edits: [['volume/core/commit-room.ts', '2 * size.bytes', 'size.bytes']],

@@ -29,8 +29,8 @@ import {
   type StagedPages,
 } from '../../core/protocol.ts';
 import type { Placement } from '../../tables/blob-writer.ts';
-import { databaseBytesIn } from '../../tables/databases.ts';
-import { makeRoom, type NodeSpace, type SpaceSurvey } from './node-space.ts';
+import { databaseBytesIn, recordsOf } from '../../tables/databases.ts';
+import { type Booking, makeRoom, type NodeSpace, type SpaceSurvey } from './node-space.ts';
 import { type AdmissionFacts, refusalOf } from './refusal.ts';
 import {
   dueBytesOf,
@@ -83,7 +83,7 @@ export class SpaceAccount {
   /** The answer of each other voter, with `#sentBytes` at the time of the question. */
   readonly #others = new Map<NodeId, NodeSpace & { readonly sentBytes: number }>();
   readonly #watched = new Set<NodeId>();
-  readonly #bookings = new Map<DatabaseToken, number>();
+  readonly #bookings = new Map<DatabaseToken, Booking>();
   #sentBytes = 0;
   /** The latest deletions, of which the collectors may not know yet. */
   #deleted = { bytes: 0, until: 0 };
@@ -149,10 +149,12 @@ export class SpaceAccount {
     this.#deleted.bytes = Math.max(0, this.#deleted.bytes - bytes);
   }
 
-  onStaged({ token, numbers, bookedBytes }: StagedPages): void {
+  onStaged({ token, numbers, bookedBytes, isFirst }: StagedPages): void {
     this.onSent(numbers.length * PAGE_BYTES);
+    const earlier = isFirst ? undefined : this.#bookings.get(token);
+    const owedBytes = earlier?.owedBytes ?? this.#owedFromNowOn(token);
     if (bookedBytes === 0) this.#bookings.delete(token);
-    else this.#bookings.set(token, bookedBytes);
+    else this.#bookings.set(token, { bytes: bookedBytes, owedBytes });
   }
 
   onChanges(changes: readonly MetadataChange[]): void {
@@ -207,6 +209,15 @@ export class SpaceAccount {
     // The mount writes faster than the history's sweep comes.
     if (fits(wish, facts)) makeRoom(this.#parts, dueBytesOf(wish));
     return facts;
+  }
+
+  /** Returns a measure of what the next checkpoint of a database needs more than now. */
+  #owedFromNowOn(token: DatabaseToken): () => number {
+    const { agent, node } = this.#parts;
+    const record = recordsOf(agent.catalog, this.#options.volume).get(token);
+    const owedBytes = (): number => (record && node.machines.get(record.id)?.checkpointBytes) ?? 0;
+    const beforeBytes = owedBytes();
+    return () => Math.max(0, owedBytes() - beforeBytes);
   }
 
   get #quotaBytes(): number | null {

@@ -19,6 +19,14 @@ export interface NodeSpace {
   readonly bookedBytes?: number;
 }
 
+/** The room of one staged commit. */
+export interface Booking {
+  /** What it has yet to take on every node. */
+  readonly bytes: number;
+  /** Returns how much of that this node has applied, and so owes to the next checkpoint. */
+  readonly owedBytes: () => number;
+}
+
 /** A node that takes longer counts as down. */
 const ANSWER_MS = 3000;
 
@@ -32,7 +40,7 @@ export function makeRoom({ node }: Parts, bytes: number): void {
 /** Measures this node, and lets the active node ask the others for their space. */
 export class SpaceSurvey {
   /** What the staged commits of each volume that this node holds have yet to take. */
-  readonly bookings: Set<ReadonlyMap<DatabaseToken, number>> = new Set();
+  readonly bookings: Set<ReadonlyMap<DatabaseToken, Booking>> = new Set();
   readonly #parts: Parts;
   /** Release 0.8 deletes history for the number in a question. So we send 0, and ignore it. */
   readonly #peers: Peers<number>;
@@ -49,16 +57,20 @@ export class SpaceSurvey {
       const own = { ...this.own, bookedBytes: this.bookedBytes };
       return Promise.resolve(encodeText(JSON.stringify(own)));
     });
-    const promise = accountOf(disk).promise(() => this.bookedBytes);
+    const promise = accountOf(disk).promise(() => this.#sumOf(unowedBytesOf));
     scope.onStop(() => promise[Symbol.dispose]());
   }
 
   get bookedBytes(): number {
-    const all = this.bookings.values().flatMap((one) => one.values());
-    return all.reduce((sum, bytes) => sum + bytes, 0);
+    return this.#sumOf(({ bytes }) => bytes);
   }
 
-  /** Counts the bookings as free, because a volume subtracts those of all nodes. @throws `disk` */
+  /**
+   * Counts the bookings as free, also what is owed of them, because a volume subtracts those of all
+   * nodes.
+   *
+   * @throws {QuorliteError} `disk`
+   */
   get freeBytes(): number {
     const { disk } = this.#parts.node.opened;
     const reservedBytes = accountOf(disk).reservedBytes - this.bookedBytes;
@@ -80,6 +92,15 @@ export class SpaceSurvey {
       .catch(nullIf((error) => error instanceof QuorliteError));
     return answer && (JSON.parse(decodeText(answer)) as NodeSpace);
   }
+
+  #sumOf(bytesOf: (booking: Booking) => number): number {
+    const all = this.bookings.values().flatMap((one) => one.values());
+    return all.reduce((sum, booking) => sum + bytesOf(booking), 0);
+  }
+}
+
+function unowedBytesOf({ bytes, owedBytes }: Booking): number {
+  return Math.max(0, bytes - owedBytes());
 }
 
 /** Begins the checkpoints that free space. */
