@@ -62,6 +62,10 @@ export const ROOM_BUGS: Readonly<Record<string, Bug>> = {
     story: 'attach/large-room',
     edits: [['volume/store/space/account.ts', 'sum + bookedBytes', 'sum']],
   },
+  'room: a staged commit books what its checkpoint is owed': {
+    story: 'attach/large-room',
+    edits: [['volume/store/space/node-space.ts', 'bytes - owedBytes()', 'bytes']],
+  },
   'room: a staged commit begins without it': {
     story: 'attach/large-room',
     edits: [['volume/core/commit-room.ts', '2 * size.bytes', 'size.bytes']],
@@ -76,7 +80,7 @@ export const ROOM_BUGS: Readonly<Record<string, Bug>> = {
   },
   'room: a deleted database keeps its space': {
     story: 'blobs/full-deletions',
-    edits: [['database/history/budget.ts', '< FREE_BYTES.volumeUndos', '< 0']],
+    edits: [['database/history/budget.ts', '< FREE_BYTES.growth', '< 0']],
   },
   'room: the log keeps the last upload': {
     story: 'blobs/full-deletions',

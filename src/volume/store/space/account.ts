@@ -29,17 +29,17 @@ import {
   type StagedPages,
 } from '../../core/protocol.ts';
 import type { Placement } from '../../tables/blob-writer.ts';
-import { databaseBytesIn } from '../../tables/databases.ts';
-import { makeRoom, type NodeSpace, type SpaceSurvey } from './node-space.ts';
+import { databaseBytesIn, recordsOf } from '../../tables/databases.ts';
+import { type Booking, makeRoom, type NodeSpace, type SpaceSurvey } from './node-space.ts';
 import { type AdmissionFacts, refusalOf } from './refusal.ts';
 import {
   dueBytesOf,
   fits,
+  fitsAtOnce,
   fullestNeeded,
   type MetadataSpace,
   placementOf,
   roomOf,
-  shouldShrink,
   witnessBytesOf,
 } from './room.ts';
 
@@ -83,7 +83,7 @@ export class SpaceAccount {
   /** The answer of each other voter, with `#sentBytes` at the time of the question. */
   readonly #others = new Map<NodeId, NodeSpace & { readonly sentBytes: number }>();
   readonly #watched = new Set<NodeId>();
-  readonly #bookings = new Map<DatabaseToken, number>();
+  readonly #bookings = new Map<DatabaseToken, Booking>();
   #sentBytes = 0;
   /** The latest deletions, of which the collectors may not know yet. */
   #deleted = { bytes: 0, until: 0 };
@@ -109,9 +109,9 @@ export class SpaceAccount {
     return placementOf(this.#facts('now'));
   }
 
-  /** See `shouldShrink`. */
+  /** Whether the disks should get the metadata's free pages, which SQLite files cannot use. */
   get wantsShrinking(): boolean {
-    return shouldShrink(this.#facts('soon'));
+    return this.#facts('soon').sharedBytes < FREE_BYTES.history;
   }
 
   get report(): RoomReport {
@@ -149,10 +149,12 @@ export class SpaceAccount {
     this.#deleted.bytes = Math.max(0, this.#deleted.bytes - bytes);
   }
 
-  onStaged({ token, numbers, bookedBytes }: StagedPages): void {
+  onStaged({ token, numbers, bookedBytes, isFirst }: StagedPages): void {
     this.onSent(numbers.length * PAGE_BYTES);
+    const earlier = isFirst ? undefined : this.#bookings.get(token);
+    const owedBytes = earlier?.owedBytes ?? this.#owedFromNowOn(token);
     if (bookedBytes === 0) this.#bookings.delete(token);
-    else this.#bookings.set(token, bookedBytes);
+    else this.#bookings.set(token, { bytes: bookedBytes, owedBytes });
   }
 
   onChanges(changes: readonly MetadataChange[]): void {
@@ -172,8 +174,7 @@ export class SpaceAccount {
 
   /** Whether the disks take `bytes` more in new files. Free pages do not count. */
   async hasRoom(bytes: number): Promise<boolean> {
-    const needed = bytes + FREE_BYTES.files - FREE_BYTES.sqliteFiles;
-    const wish = { use: 'sqliteFiles', bytes: needed, commit: null } as const;
+    const wish = { use: 'sqliteFiles', bytes, commit: null } as const;
     return fits(wish, await this.#admit(wish));
   }
 
@@ -203,11 +204,20 @@ export class SpaceAccount {
     const now = this.#facts('now');
     if (fits(wish, now)) return now;
     const unbooked = { ...now, backlogBytes: this.#options.backlogBytes() };
-    if (roomOf(unbooked)[wish.use] < dueBytesOf(wish)) return now;
+    if (!fitsAtOnce(wish, unbooked)) return now;
     const facts = { ...this.#facts('discarded'), ownBytes: now.ownBytes };
     // The mount writes faster than the history's sweep comes.
     if (fits(wish, facts)) makeRoom(this.#parts, dueBytesOf(wish));
     return facts;
+  }
+
+  /** Returns a measure of what the next checkpoint of a database needs more than now. */
+  #owedFromNowOn(token: DatabaseToken): () => number {
+    const { agent, node } = this.#parts;
+    const record = recordsOf(agent.catalog, this.#options.volume).get(token);
+    const owedBytes = (): number => (record && node.machines.get(record.id)?.checkpointBytes) ?? 0;
+    const beforeBytes = owedBytes();
+    return () => Math.max(0, owedBytes() - beforeBytes);
   }
 
   get #quotaBytes(): number | null {
