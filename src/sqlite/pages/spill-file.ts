@@ -110,7 +110,8 @@ export class SpillFile {
   }
 
   #create(): number {
-    if (!this.isPrivate) return fs.openSync(this.path, 'w+', 0o600);
+    // The file can become a WAL, so it gets the mode of `main.db`.
+    if (!this.isPrivate) return fs.openSync(this.path, 'w+');
     const path = `${this.path}-${randomUUID()}`;
     const descriptor = fs.openSync(path, 'wx+', 0o600);
     fs.unlinkSync(path);
