@@ -49,6 +49,8 @@ export class MemoryStore {
   /** All messages, also the lost ones. */
   readonly seen: Message['kind'][] = [];
   readonly notices: string[] = [];
+  /** The kept version of each database. */
+  readonly kept: Map<string, Content> = new Map();
   readonly #inodes = new Map([[ROOT, ROOT_INODE]]);
   readonly #xattrs = new Map<number, Xattrs>();
   readonly #entries = new Map<string, number>();
@@ -66,6 +68,7 @@ export class MemoryStore {
     this.#drain();
     this.#commit = [];
     this.#staged.clear();
+    this.kept.clear();
     for (const { ino, links, database } of this.#inodes.values()) {
       if (links === 0) this.#inodes.delete(ino);
       if (links === 0) this.#xattrs.delete(ino);
@@ -158,7 +161,14 @@ export class MemoryStore {
     this.#drain();
     if (question.kind === 'bytes')
       return this.#of(question.ino).readPadded(question.position, question.length);
-    const pages = this.#of(question.token);
+    const { token } = question;
+    if (question.kind === 'keep version' || question.kind === 'release version') {
+      assert.equal(this.kept.delete(token), question.kind === 'release version');
+      if (question.kind === 'keep version') this.kept.set(token, this.#of(token));
+      return null;
+    }
+    const pages = question.kind === 'kept pages' ? this.kept.get(token) : this.#of(token);
+    assert.ok(pages !== undefined, 'no version is kept');
     if (question.kind === 'page count') return pages.size / PAGE_BYTES;
     assert.ok(question.numbers.every((page) => page * PAGE_BYTES <= pages.size));
     const data = Buffer.concat(
@@ -173,6 +183,7 @@ export class MemoryStore {
       if (message.kind === 'changes') for (const change of message.changes) this.#change(change);
       if (message.kind === 'notice') this.notices.push(message.subject);
       if (message.kind === 'create' || message.kind === 'reload') this.#filled = new Content();
+      if (message.kind === 'reload') this.kept.delete(message.token);
       if (message.kind === 'fill')
         this.#filled = this.#filled.written(this.#filled.size, message.data);
       if (message.kind === 'fill' && message.isLast)
@@ -205,6 +216,7 @@ export class MemoryStore {
     if (change.kind === 'write') this.#write(change.ino, change.position, change.data);
     if (change.kind === 'cut')
       this.#contents.set(change.ino, this.#of(change.ino).resized(change.size));
+    if (change.kind === 'release') this.kept.delete(change.token);
     if (change.kind === 'release') assert.ok(this.#contents.delete(change.token));
   }
 

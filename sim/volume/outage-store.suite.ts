@@ -144,6 +144,7 @@ export class OutageStore {
     if (question.kind === 'seek') return await this.#table.seek(question);
     if (question.kind === 'list') return await this.#table.list(question);
     if (question.kind === 'bytes') return await this.#table.read(question);
+    if (question.kind === 'keep version') throw new Error('No update is that large');
     const content = this.#databases.get(question.token) as Content;
     if (question.kind === 'page count') return content.size / PAGE_BYTES;
     return Buffer.concat(

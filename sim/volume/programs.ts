@@ -40,11 +40,11 @@ const JOURNAL_MODES = [
   ['WAL', 'WAL', 'DELETE', 'TRUNCATE', 'PERSIST', 'MEMORY', 'OFF'],
 ];
 
-/** Limits with which some tenures stage their commits, or load them as beside a node of 0.7. */
+/** Limits with which some tenures stage their commits, keep versions, or load as beside 0.7. */
 export const COMMIT_LIMITS: readonly Partial<VolumeLimits>[] = [
-  { commitPages: 12 },
-  { queuedPages: 4, heldPages: 12 },
-  {},
+  { commitPages: 12, copiedPages: 2 },
+  { queuedPages: 4, heldPages: 12, copiedPages: 2 },
+  { copiedPages: 1 },
   {},
   {},
 ];

@@ -61,7 +61,8 @@ export async function giveWayAfterChange(scene: BlobScene): Promise<void> {
   await scene.reread();
 }
 
-function replay(calls: readonly FileCall[]): Program {
+/** Returns a program that makes these calls. */
+export function replay(calls: readonly FileCall[]): Program {
   return (recording) => {
     for (const call of calls) recording.add(call);
   };

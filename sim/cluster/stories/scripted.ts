@@ -47,6 +47,7 @@ import {
   useDuringConversion,
   writeToOldName,
 } from '../scripted/databases.ts';
+import { keepOldPages, loseOldPages } from '../scripted/kept-versions.ts';
 import {
   claimLate,
   hangInInspection,
@@ -173,6 +174,12 @@ export const SCRIPTED_STORIES: readonly Story[] = [
     roles: ['voter'],
     hasLargeCommits: true,
   }),
+  storyOf('script/kept-version', keepOldPages, {
+    roles: ['voter'],
+    hasLargeCommits: true,
+    sleepAfterMs: 10_000,
+  }),
+  storyOf('script/lost-version', loseOldPages, { roles: voters(3), hasLargeCommits: true }),
   storyOf('script/grow-and-shrink', growAndShrink, { roles: ['voter'], durability: 'fsync' }),
   storyOf('script/stored-durability', storeDurability, { roles: voters(3) }),
   storyOf('script/cut-taken-back', takeBackCut, { roles: ['voter'] }),

@@ -40,7 +40,7 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
   'volume: a WAL commit changes the main file': {
     story: 'volume/wal',
     seed: 3,
-    edits: [[FINDER, 'yield* this.#preserve(changed);', '']],
+    edits: [['volume/core/old-pages.ts', 'if (mayKeep && main.isShared(page))', 'if (false)']],
   },
   'volume: close does not wait': {
     story: 'script/cut-off-close',

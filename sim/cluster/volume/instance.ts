@@ -6,6 +6,7 @@ import type { AssembledNode } from '../../../src/node/assemble.ts';
 import type { WaitSource } from '../../../src/volume/core/wait-rule.ts';
 import type { VolumeStore } from '../../../src/volume/store/store.ts';
 import { DatabaseReplaced } from '../../../src/volume/tables/group.ts';
+import { OldPagesLost } from '../../../src/volume/tables/kept-versions.ts';
 import type { FileCall } from '../../volume/folder.ts';
 import { type ProgramParts, Programs } from '../../volume/programs.ts';
 import type { Machine } from '../machine.ts';
@@ -184,7 +185,7 @@ export class VolumeInstance implements ApplicationInstance {
     const { world, tenure } = this.parts;
     const text = messageOf(reason);
     world.note(`copy ${tenure}`, `ends: ${text}`);
-    if (ENDINGS.test(text)) return;
+    if (ENDINGS.test(text) || reason instanceof OldPagesLost) return;
     if (text.includes('as bytes: a disk is full') && world.space.wasShort) return;
     if (reason instanceof DatabaseReplaced && world.plan.restores !== undefined) return;
     const isExplained = reason instanceof AssertionError || !(reason instanceof Error);

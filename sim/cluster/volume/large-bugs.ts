@@ -31,8 +31,7 @@ export const LARGE_COMMIT_BUGS: Readonly<Record<string, Bug>> = {
     ],
   },
   'large commit: the scratch file is freed before the checkpoint': {
-    story: 'volume/large-brief',
-    seed: 2,
+    story: 'sim/volume/kept-pages.test.ts',
     edits: [
       [
         'volume/core/commit-finder.ts',
@@ -73,6 +72,26 @@ export const LARGE_COMMIT_BUGS: Readonly<Record<string, Bug>> = {
   'large commit: its checkpoint shares the pages that it skips': {
     story: 'sim/volume/checkpoints.test.ts',
     edits: [['volume/core/main-file.ts', 'if (page > this.#lastShared + 1)', 'if (false)']],
+  },
+  'large commit: its old pages are read from the new version': {
+    story: 'sim/volume/kept-pages.test.ts',
+    edits: [['volume/core/main-file.ts', "kind: 'kept pages'", "kind: 'pages'"]],
+  },
+  'large commit: a written page is still read from the old version': {
+    story: 'sim/volume/kept-pages.test.ts',
+    edits: [['volume/core/main-file.ts', 'if (this.#kept !== null) for', 'if (false) for']],
+  },
+  'large commit: its old version outlasts a load': {
+    story: 'sim/volume/kept-pages.test.ts',
+    edits: [['volume/core/commit-finder.ts', ' && !rewrites ?', ' ?']],
+  },
+  "large commit: the node's checkpoint copies its old pages without room": {
+    story: 'script/kept-version',
+    edits: [['database/machine/copies.ts', 'this.old.admitCheckpoint()', 'null']],
+  },
+  'large commit: its database sleeps with the old version': {
+    story: 'script/kept-version',
+    edits: [['volume/tables/kept-versions.ts', 'node.held.get(group.id)?.usage ?? null', 'null']],
   },
   'large commit: it gets no position': {
     story: 'volume/large-past',

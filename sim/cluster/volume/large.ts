@@ -12,7 +12,11 @@ import type { MountParts } from './gate.ts';
 import { WRITERS_FILES } from './writers.ts';
 
 /** With these, a commit of ten pages has several parts. */
-export const LARGE_LIMITS: Partial<VolumeLimits> = { queuedPages: 6, heldPages: 12 };
+export const LARGE_LIMITS: Partial<VolumeLimits> = {
+  queuedPages: 6,
+  heldPages: 12,
+  copiedPages: 6,
+};
 
 const { w1: LARGE, w2: OTHER } = WRITERS_FILES;
 

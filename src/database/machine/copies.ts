@@ -19,6 +19,7 @@ import { failureOf, moved } from '../state/failure.ts';
 import type { LongBackup, LongWork } from '../state/long-work.ts';
 import { makeChannel, receivePieces } from '../state/piece-channel.ts';
 import { HeldStates } from './held-states.ts';
+import { OldVersions } from './old-versions.ts';
 
 /** A backup in progress. */
 export interface BegunBackup {
@@ -49,6 +50,7 @@ export interface CopiesOptions {
 /** Copies the committed state: to `main.db`, to a snapshot file, to a backup, or into a hash. */
 export class Copies {
   readonly held: HeldStates;
+  readonly old: OldVersions;
   readonly #options: CopiesOptions;
   readonly #callbacks = new PendingCallbacks();
   /** Ends the reads of `pin`, of views and of backups. */
@@ -60,6 +62,7 @@ export class Copies {
   constructor(options: CopiesOptions) {
     this.#options = options;
     this.held = new HeldStates(options);
+    this.old = new OldVersions(options);
   }
 
   persist(done: (durable: Index) => void): void {
@@ -70,12 +73,26 @@ export class Copies {
       tell(saved());
       return;
     }
-    main.checkpoint(this.#options.versions, this.#options.facts(), ({ error }) => {
+    this.#checkpoint((error) => {
       if (error instanceof QuorliteError && error.code === 'disk') this.#options.fail(error);
       else if (error === null) problemsOf(logger).replace(this, []);
       else if (!this.#options.isDamage(error)) this.#onCheckpointFailed(error);
       tell(saved());
       this.trim();
+    });
+  }
+
+  #checkpoint(done: (error: Error | null) => void): void {
+    const { main, versions, facts } = this.#options;
+    let room: Disposable | null;
+    try {
+      room = this.old.admitCheckpoint();
+    } catch (error) {
+      return done(failureOf(error));
+    }
+    main.checkpoint(versions, facts(), ({ error }) => {
+      room?.[Symbol.dispose]();
+      done(error);
     });
   }
 
@@ -229,6 +246,7 @@ export class Copies {
   /** Releases all earlier states, before the pages are replaced or closed. */
   forget(): void {
     this.held.clear();
+    this.old.clear();
     this.#pinned.cancelled = true;
     this.#pinned = { cancelled: false };
   }

@@ -62,7 +62,7 @@ export class Allowance {
   }
 
   /** Has this machine free the room of an admitted commit, before the mount's copy takes it. */
-  *clearFor({ mountBytes, eachNodeBytes }: CommitRoom): Steps {
+  *clearFor({ mountBytes, eachNodeBytes }: Omit<CommitRoom, 'commitBytes'>): Steps {
     const bytes = mountBytes + eachNodeBytes;
     if (mountBytes <= PIECE_BYTES || this.#isKnownToBeFree(bytes)) return;
     yield* this.#renew({ use: 'changes', bytes, commit: null });

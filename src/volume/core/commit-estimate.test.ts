@@ -18,7 +18,12 @@ const OLD = [...pagesAfter({ after: 0, last: PAGES })];
 const NEW = OLD.map((page) => PAGE_COUNT + page);
 
 function estimateWith(given: Partial<VolumeLimits> = {}): CommitEstimate {
-  const limits = { heldPages: 10, commitPages: Infinity, ...given } as VolumeLimits;
+  const limits = {
+    heldPages: 10,
+    copiedPages: 10,
+    commitPages: Infinity,
+    ...given,
+  } as VolumeLimits;
   return new CommitEstimate(new MainFile({ ino: 2 } as Inode, {} as Scratch, PAGE_COUNT), limits);
 }
 
@@ -40,15 +45,16 @@ function copiesInWal(estimate: CommitEstimate, pages: number[], pageCount = 0): 
   return copies.at(-1) ?? [];
 }
 
-test('CommitEstimate asks for two copies of new pages in a WAL, and four of old ones', () => {
+test('CommitEstimate asks for two copies of new pages in a WAL, and three of old ones', () => {
   const estimate = estimateWith();
   assert.deepEqual(copiesInWal(estimate, NEW), [2, 0]);
-  assert.deepEqual(copiesInWal(estimate, OLD), [3, 1], 'a rollback leaves no new pages');
-  assert.deepEqual(copiesInWal(estimateWith({ heldPages: 4 * PAGES }), OLD), [2, 1]);
+  assert.deepEqual(copiesInWal(estimate, OLD), [3, 0], 'a rollback leaves no new pages');
+  assert.deepEqual(copiesInWal(estimateWith({ heldPages: 4 * PAGES }), OLD), [2, 0]);
 });
 
-test('CommitEstimate counts the pages that a commit in a WAL cuts off', () => {
-  assert.deepEqual(copiesInWal(estimateWith(), OLD, PAGES), [3, 10]);
+test('CommitEstimate counts the replaced and the cut pages, as far as the mount copies them', () => {
+  assert.deepEqual(copiesInWal(estimateWith({ copiedPages: PAGE_COUNT }), OLD, PAGES), [3, 10]);
+  assert.deepEqual(copiesInWal(estimateWith(), OLD, PAGES), [3, 0]);
 });
 
 test('CommitEstimate asks for no copy in the mount under a journal', () => {

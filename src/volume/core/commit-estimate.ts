@@ -5,7 +5,7 @@ import type { MainFile } from './main-file.ts';
 import { type CommittedWal, OpenFrames, type WalWrite } from './open-frames.ts';
 import { lastPageOf, PageSet } from './page-set.ts';
 import type { ByteRange } from './ports.ts';
-import { type CommitRoom, PAGE_BYTES, PIECE_BYTES, type VolumeLimits } from './protocol.ts';
+import { type CommitRoom, PAGE_BYTES, type VolumeLimits } from './protocol.ts';
 
 /** The estimate for one SQLite file. A page counts as replaced unless it is known to be new. */
 export class CommitEstimate {
@@ -42,23 +42,23 @@ export class CommitEstimate {
     const open = this.#frames.measure(write, committed);
     const bytes = open.bytes + PAGE_BYTES;
     const replacedBytes = Math.min(bytes - open.addedPages * PAGE_BYTES, pageCount * PAGE_BYTES);
-    // The mount also copies all pages that the commit cuts off, as `VACUUM` does.
+    // The main file also keeps the pages that the commit cuts off, as `VACUUM` does.
     const cutPages = this.#main.countShared({ after: open.pageCount, last: pageCount });
-    const preservedBytes = Math.min(replacedBytes + cutPages * PAGE_BYTES, pageCount * PAGE_BYTES);
+    const oldBytes = Math.min(replacedBytes + cutPages * PAGE_BYTES, pageCount * PAGE_BYTES);
+    // See `OldPages` for what is copied.
+    const copiedPages = Math.max(this.#limits.copiedPages, this.#main.keptCount);
+    const preservedBytes = Math.min(oldBytes, copiedPages * PAGE_BYTES);
     return this.#roomFor({ bytes, replacedBytes, preservedBytes }, pageCount);
   }
 
-  /** Returns the room for a complete commit. The mount keeps its cut pages up to `last`. */
-  ofCommit(changed: PageSet, counts: Record<'before' | 'pageCount' | 'last', number>): CommitRoom {
-    const { before, pageCount, last } = counts;
+  /** Returns the room that a complete commit needs on each node. */
+  ofCommit(
+    changed: PageSet,
+    { before, pageCount }: Record<'before' | 'pageCount', number>,
+  ): number {
     const bytes = changed.size * PAGE_BYTES;
     const replacedBytes = bytes - Math.max(0, pageCount - before) * PAGE_BYTES;
-    let preservedPages = this.#main.countShared({ after: pageCount, last });
-    // The pages of a small commit are not worth a visit.
-    if (replacedBytes > PIECE_BYTES)
-      for (const page of changed) preservedPages += Number(this.#main.isShared(page));
-    const preservedBytes = preservedPages * PAGE_BYTES;
-    return loggedRoomFor({ bytes, replacedBytes, preservedBytes }, this.#limits);
+    return loggedRoomFor({ bytes, replacedBytes, preservedBytes: 0 }, this.#limits).eachNodeBytes;
   }
 
   #roomFor(size: CommitSize, pageCount: number): CommitRoom {

@@ -16,6 +16,12 @@ import {
 /** A page takes space in a scratch file or a copy, in the log, and in its database's file. */
 export const PAGE_COPIES = 3;
 
+/**
+ * The mount copies up to this much of the old pages of a commit. SQLite checkpoints a WAL of 4 MiB
+ * at once, so an idle database seldom needs a kept version, which would keep it awake.
+ */
+export const COPIED_BYTES_MAX = 8_388_608;
+
 /** The changed pages of a commit. */
 export interface CommitSize {
   readonly bytes: number;
@@ -57,6 +63,9 @@ export function largestCommitsIn(room: Room, { surplusBytes }: Surplus): CommitL
     Math.floor(Math.min((bytes + surplusBytes) / copies.holder, bytes / copies.standby));
   return {
     addedBytes: largest(room.sqliteFiles, { holder: 3, standby: 2 }),
-    changedBytes: largest(room.rewrites, { holder: 5, standby: 3 }),
+    changedBytes: Math.max(
+      largest(room.rewrites, { holder: 5, standby: 3 }),
+      largest(room.rewrites - COPIED_BYTES_MAX, { holder: 4, standby: 3 }),
+    ),
   };
 }

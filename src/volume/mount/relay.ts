@@ -41,7 +41,13 @@ export interface MountRelayParts {
 const START_MS = 1000;
 
 /** The questions that read nothing of a file. */
-const UNTIMED: ReadonlySet<Question['kind']> = new Set(['room', 'space', 'stage', 'limits']);
+const UNTIMED: ReadonlySet<Question['kind']> = new Set([
+  'room',
+  'space',
+  'stage',
+  'limits',
+  'release version',
+]);
 
 /** Passes a mount's requests to its store. It reads no further while the store's queue is full. */
 export class MountRelay {

@@ -183,11 +183,7 @@ export class VolumeGroup {
   }
 
   pages(numbers: readonly number[]): Promise<Uint8Array> {
-    return this.withPages((pages) => {
-      const bytes = Buffer.allocUnsafe(numbers.length * PAGE_BYTES);
-      for (const [at, page] of numbers.entries()) pages.read(page, bytes, at * PAGE_BYTES);
-      return bytes;
-    });
+    return this.withPages((pages) => bytesOfPages(pages, numbers));
   }
 
   /** Calls `read` with the pages after all writes so far. It may be called again. */
@@ -307,6 +303,13 @@ export class VolumeGroup {
       return run({ database, epoch });
     });
   }
+}
+
+/** Returns the content of some pages, one after another. */
+export function bytesOfPages(pages: PinnedPages, numbers: readonly number[]): Uint8Array {
+  const bytes = Buffer.allocUnsafe(numbers.length * PAGE_BYTES);
+  for (const [at, page] of numbers.entries()) pages.read(page, bytes, at * PAGE_BYTES);
+  return bytes;
 }
 
 /** Returns the rows of the last statement. @throws {QuorliteError} if a statement has failed */

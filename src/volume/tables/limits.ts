@@ -1,5 +1,6 @@
 import { memoryShare } from '../../base/system/memory.ts';
 import { DATABASE_BYTES_MAX } from '../../database/state/settings.ts';
+import { COPIED_BYTES_MAX } from '../core/commit-room.ts';
 import { PAGE_BYTES, type VolumeLimits } from '../core/protocol.ts';
 
 /**
@@ -33,6 +34,7 @@ export function volumeLimits(format: number = SPOOLING_FORMAT): VolumeLimits {
     // Later transactions of the volume wait for these.
     queuedPages: 512,
     heldPages,
+    copiedPages: COPIED_BYTES_MAX / PAGE_BYTES,
     commitPages: format < SPOOLING_FORMAT ? heldPages : Infinity,
   };
 }

@@ -87,7 +87,8 @@ function shortenFiles(node: Parts['node']): void {
 
 /** Returns the databases in memory whose files the next checkpoint shortens, and by how much. */
 function cutsOf({ machines }: Parts['node']): { group: GroupId; bytes: number }[] {
-  return [...machines].flatMap(([group, { bytes, recorder }]) => {
+  return [...machines].flatMap(([group, { bytes, recorder, oldVersions }]) => {
+    if (!oldVersions.isEmpty) return [];
     const cutBytes = recorder === null ? 0 : recorder.main.pageCount * PAGE_BYTES - bytes;
     return cutBytes > 0 ? { group, bytes: cutBytes } : [];
   });
