@@ -30,7 +30,7 @@ export const FULL_DISK_BUGS: Readonly<Record<string, Bug>> = {
   ]),
   'full-disks: a node does not say that it stays behind': bugOf('unapplied-witness', [
     'cluster/control/shortages.ts',
-    'behind.length === 0 && !staysBehind(node, null)',
+    'behind.length === 0 && !isStalled(node)',
     'true',
   ]),
   'full-disks: a node does not notice that it has room again': bugOf('unapplied-witness', [
@@ -41,6 +41,16 @@ export const FULL_DISK_BUGS: Readonly<Record<string, Bug>> = {
   'full-disks: a node keeps a transaction that it can never apply': bugOf('tight-volume', [
     WAIT,
     'else this.#giveUpIfSafe();',
+    '',
+  ]),
+  'full-disks: a restart forgets which entries were given up': bugOf('lost-leader', [
+    'replication/raft/state.ts',
+    'restored.givenUpEnd ?? null',
+    'null',
+  ]),
+  'full-disks: a leader with room fills the other voters': bugOf('small-writes', [
+    'cluster/local/majority-room.ts',
+    ' ?? fullVoters.reserveFor(group)',
     '',
   ]),
   'full-disks: pages take the room of their checkpoint': bugOf('unapplied-witness', [

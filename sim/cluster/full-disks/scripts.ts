@@ -3,6 +3,7 @@
 import { FREE_BYTES } from '../../../src/base/disk/free-space.ts';
 import { must } from '../../../src/base/pure/assert.ts';
 import type { Machine } from '../machine.ts';
+import { AMPLE_BYTES } from './disks.ts';
 import { ORDERS } from './orders.ts';
 import { BEHIND, type FullScene } from './scene.ts';
 
@@ -11,6 +12,10 @@ export type Route = 'sql' | 'volume';
 
 /** With the weight 32, two copies of this are more than one copy and the room that it leaves. */
 const LARGE_BYTES = 2_600_000;
+
+/** With the weight 32, far fewer than so many writes of this size fill a short disk. */
+const SMALL_BYTES = 15_000;
+const SMALL_WRITES_MAX = 200;
 
 /** A large commit is ready to begin on the machine that leads its database. */
 interface Prepared {
@@ -45,6 +50,42 @@ export async function leaveFollowerBehind(scene: FullScene, route: Route): Promi
   await scene.expectWrites(leader);
   disk.leave(scene.roomForCopy(LARGE_BYTES));
   await scene.expectCatchUp(small);
+  await scene.finish();
+}
+
+/** A follower has given up a commit, and then the leader dies. Room must be all that it needs. */
+export async function loseLeaderMeanwhile(scene: FullScene): Promise<void> {
+  const { leader, commit } = await prepare(scene, 'volume');
+  const small = followerOf(scene, leader);
+  const disk = scene.diskOf(small);
+  disk.leave(FREE_BYTES.temporary);
+  await expectCommit(scene, commit);
+  await expectBehind(scene, small);
+  leader.crash('kill');
+  small.crash('kill');
+  disk.leave(AMPLE_BYTES);
+  small.start();
+  await scene.expectWrites(small);
+  leader.start();
+  await scene.finish();
+}
+
+/** Small writes fill the followers, but not the leader. They must be refused while a drop fits. */
+export async function fillMajority(scene: FullScene): Promise<void> {
+  const { steps, orders, world } = scene;
+  const { leader } = await prepare(scene, 'sql');
+  await orders.execute(leader, 'CREATE TABLE filler (data)');
+  for (const machine of steps.hosts)
+    if (machine !== leader) scene.diskOf(machine).leave(FREE_BYTES.writes + 2 * LARGE_BYTES);
+  const insert = `INSERT INTO filler VALUES (randomblob(${SMALL_BYTES}))`;
+  let told = await orders.execute(leader, insert);
+  for (let left = SMALL_WRITES_MAX; told === 'done' && left > 0; left--) {
+    await world.sleep(100);
+    told = await orders.execute(leader, insert);
+  }
+  if (told !== 'refused') world.violate('room', `the last write to full disks is ${told}`);
+  if ((await orders.execute(leader, 'DROP TABLE filler')) !== 'done')
+    world.violate('room', 'a table cannot be dropped from full disks');
   await scene.finish();
 }
 

@@ -9,7 +9,9 @@ import type { PlanChanges, Story } from '../story.ts';
 import { fillAtRandom } from './random.ts';
 import { FullScene } from './scene.ts';
 import {
+  fillMajority,
   leaveFollowerBehind,
+  loseLeaderMeanwhile,
   outgrowFollower,
   restartWithoutRoom,
   takeRoomMidway,
@@ -51,6 +53,8 @@ export const FULL_DISK_STORIES: readonly Story[] = [
     (scene) => leaveFollowerBehind(scene, 'sql'),
     WITNESSED,
   ),
+  storyOf('full-disks/lost-leader', HEAVY, loseLeaderMeanwhile),
+  storyOf('full-disks/small-writes', HEAVY, fillMajority),
   storyOf('full-disks/restart', EXACT, restartWithoutRoom),
 ];
 
