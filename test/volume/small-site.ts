@@ -210,7 +210,8 @@ export class SmallSite implements AsyncDisposable {
   }
 }
 
-async function scriptOf(release: string | undefined): Promise<string> {
+/** Returns the CLI of a release, or of this tree. */
+export async function scriptOf(release: string | undefined): Promise<string> {
   if (release === undefined) return MAIN;
   return `${await checkout(releaseOf(release).commit)}/dist/cli/main.js`;
 }

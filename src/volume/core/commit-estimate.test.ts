@@ -45,29 +45,20 @@ function copiesInWal(estimate: CommitEstimate, pages: number[], pageCount = 0): 
   return copies.at(-1) ?? [];
 }
 
-test('CommitEstimate asks for two copies of new pages in a WAL, and three of old ones', () => {
-  const estimate = estimateWith();
+test('CommitEstimate asks for a copy in the mount only of old pages in a WAL', () => {
+  const estimate = estimateWith({ copiedPages: PAGE_COUNT });
   assert.deepEqual(copiesInWal(estimate, NEW), [2, 0]);
-  assert.deepEqual(copiesInWal(estimate, OLD), [3, 0], 'a rollback leaves no new pages');
-  assert.deepEqual(copiesInWal(estimateWith({ heldPages: 4 * PAGES }), OLD), [2, 0]);
+  assert.deepEqual(copiesInWal(estimate, OLD), [2, 1], 'a rollback leaves no new pages');
 });
 
-test('CommitEstimate counts the replaced and the cut pages, as far as the mount copies them', () => {
-  assert.deepEqual(copiesInWal(estimateWith({ copiedPages: PAGE_COUNT }), OLD, PAGES), [3, 10]);
-  assert.deepEqual(copiesInWal(estimateWith(), OLD, PAGES), [3, 0]);
+test('CommitEstimate counts the replaced and cut pages that the mount copies', () => {
+  assert.deepEqual(copiesInWal(estimateWith({ copiedPages: PAGE_COUNT }), OLD, PAGES), [2, 10]);
+  assert.deepEqual(copiesInWal(estimateWith(), OLD, PAGES), [2, 0]);
 });
 
 test('CommitEstimate asks for no copy in the mount under a journal', () => {
-  const estimate = estimateWith();
-  const size = { pages: PAGES, pageCount: PAGE_COUNT };
-  for (const page of NEW)
-    estimate.onJournaledWrite(
-      { position: (page - 1) * PAGE_BYTES, length: PAGE_BYTES },
-      PAGE_COUNT,
-    );
-  assert.deepEqual(copiesOf(estimate.ofMainFile(size)), [2, 0]);
-  estimate.onJournalEnded();
-  assert.deepEqual(copiesOf(estimate.ofMainFile(size)), [3, 0]);
+  const room = estimateWith().ofMainFile({ pages: PAGES, pageCount: PAGE_COUNT });
+  assert.deepEqual(copiesOf(room), [2, 0]);
 });
 
 test('beside a node of 0.7, a load into a small database needs three times its size', () => {
@@ -78,13 +69,13 @@ test('beside a node of 0.7, a load into a small database needs three times its s
 test("a standby needs no room for the WAL, or for the mount's copy", () => {
   const commit = { commitBytes: 10, eachNodeBytes: 30, mountBytes: 10 };
   const wish = { use: 'rewrites', bytes: 1, commit } as const;
-  const room = { sqliteFiles: 30, rewrites: 30 } as Room;
+  const room = { sqliteFiles: 24 * FRAME_BYTES, rewrites: 24 * FRAME_BYTES } as Room;
   assert.equal(neededBytesOf(wish, { surplusBytes: 0 }), 41);
   assert.equal(neededBytesOf(wish, { surplusBytes: 99 }), 31);
-  assert.deepEqual(largestCommitsIn(room, { surplusBytes: 0 }), {
-    addedBytes: 10,
-    changedBytes: 6,
-  });
-  const largest = largestCommitsIn(room, { surplusBytes: 99 });
-  assert.deepEqual(largest, { addedBytes: 15, changedBytes: 10 });
+  const pagesWith = (surplusBytes: number): number[] => {
+    const { addedBytes, changedBytes } = largestCommitsIn(room, { surplusBytes });
+    return [addedBytes / PAGE_BYTES, changedBytes / PAGE_BYTES];
+  };
+  assert.deepEqual(pagesWith(0), [8, 6]);
+  assert.deepEqual(pagesWith(99 * FRAME_BYTES), [12, 12]);
 });

@@ -4,14 +4,8 @@
  */
 
 import type { CommitLimits } from '../../base/pure/node-figures.ts';
-import {
-  type CommitRoom,
-  PAGE_BYTES,
-  type Room,
-  type RoomWish,
-  type Surplus,
-  type VolumeLimits,
-} from './protocol.ts';
+import { type CommitRoom, PAGE_BYTES, type Room, type RoomWish, type Surplus } from './protocol.ts';
+import { WAL } from './sqlite-format.ts';
 
 /** A page takes space in a scratch file or a copy, in the log, and in its database's file. */
 export const PAGE_COPIES = 3;
@@ -22,27 +16,22 @@ export const PAGE_COPIES = 3;
  */
 export const COPIED_BYTES_MAX = 8_388_608;
 
+/** The most that a page takes in one place: in a WAL, in a rollback journal, or in the log. */
+export const STORED_PAGE_BYTES: number = WAL.frameHeaderBytes + PAGE_BYTES;
+
 /** The changed pages of a commit. */
 export interface CommitSize {
+  /** With `STORED_PAGE_BYTES` for each page. */
   readonly bytes: number;
-  /** Those of them that the database had before. */
-  readonly replacedBytes: number;
   /** The old pages that the mount must copy, because earlier readers still need them. */
   readonly preservedBytes: number;
 }
 
 /** Returns the space for a commit through the log. */
-export function loggedRoomFor(size: CommitSize, { heldPages }: VolumeLimits): CommitRoom {
+export function loggedRoomFor(size: CommitSize): CommitRoom {
   // Each page goes to the log, and to the database's file or to the WAL of its checkpoint.
-  const storedBytes = 2 * size.bytes;
-  // A database keeps half of `heldPages` in memory. Further old pages go to a temporary file.
-  const excessBytes = Math.max(0, size.bytes - (heldPages * PAGE_BYTES) / 2);
-  const spilledBytes = Math.min(size.replacedBytes, excessBytes);
-  return {
-    commitBytes: size.bytes,
-    eachNodeBytes: storedBytes + spilledBytes,
-    mountBytes: size.preservedBytes,
-  };
+  const eachNodeBytes = 2 * size.bytes;
+  return { commitBytes: size.bytes, eachNodeBytes, mountBytes: size.preservedBytes };
 }
 
 /** Returns the space for a commit that writes its database anew, which bypasses the log. */
@@ -57,15 +46,17 @@ export function neededBytesOf({ bytes, commit }: RoomWish, { surplusBytes }: Sur
   return bytes + commit.eachNodeBytes + Math.max(0, commit.mountBytes - surplusBytes);
 }
 
-/** Reverses `loggedRoomFor` for a commit that has yet to begin, and that no memory holds. */
+/**
+ * Reverses `loggedRoomFor` for a commit that has yet to begin. The figure for changed pages holds
+ * in every journal mode, so it includes their old content in a rollback journal.
+ */
 export function largestCommitsIn(room: Room, { surplusBytes }: Surplus): CommitLimits {
-  const largest = (bytes: number, copies: Record<'holder' | 'standby', number>): number =>
-    Math.floor(Math.min((bytes + surplusBytes) / copies.holder, bytes / copies.standby));
+  const largest = (bytes: number, copies: Record<'holder' | 'standby', number>): number => {
+    const storedBytes = Math.min((bytes + surplusBytes) / copies.holder, bytes / copies.standby);
+    return Math.floor(storedBytes / STORED_PAGE_BYTES) * PAGE_BYTES;
+  };
   return {
     addedBytes: largest(room.sqliteFiles, { holder: 3, standby: 2 }),
-    changedBytes: Math.max(
-      largest(room.rewrites, { holder: 5, standby: 3 }),
-      largest(room.rewrites - COPIED_BYTES_MAX, { holder: 4, standby: 3 }),
-    ),
+    changedBytes: largest(room.rewrites, { holder: 4, standby: 2 }),
   };
 }

@@ -13,6 +13,7 @@ import { problemsOf } from '../../../base/pure/problems/list.ts';
 import { isOperational } from '../../../base/system/failures.ts';
 import type { Scope } from '../../../base/system/scope.ts';
 import type { Parts } from '../../../cluster/control/parts.ts';
+import { SMALL_TRANSACTION_BYTES } from '../../../database/state/changed-pages.ts';
 import { failureOf } from '../../../database/state/failure.ts';
 import { isWitnessIn } from '../../../replication/raft/config.ts';
 import { freePagesIn } from '../../../sqlite/pages/first-page.ts';
@@ -164,6 +165,9 @@ export class SpaceAccount {
 
   /** Answers the core. It needs no other node, and waits only for space that is being freed. */
   async grant(wish: RoomWish): Promise<Answers['room']> {
+    // A few live entries can keep many files of the journal. Those go while a large WAL is written.
+    if ((wish.commit?.commitBytes ?? 0) > SMALL_TRANSACTION_BYTES)
+      this.#parts.node.opened.storage.journal.shrink();
     const facts = await this.#admit(wish);
     if (!fits(wish, facts))
       problemsOf(this.#parts.logger).raise(refusalOf(this.#options.volume, wish, facts));
