@@ -23,6 +23,7 @@ export function memoryScratch(): Scratch {
         (sum, { ino, position }) => checksum(contentOf(ino).readPadded(position, PAGE_BYTES), sum),
         0,
       ),
+    writeBacklog: () => true,
     write: (ino, position, data) => void files.set(ino, contentOf(ino).written(position, data)),
     resize: (ino, size) => void files.set(ino, contentOf(ino).resized(size)),
     remove: (ino) => void files.delete(ino),

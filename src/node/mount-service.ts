@@ -2,6 +2,7 @@ import { createServer } from 'node:net';
 
 import type { MountCommands } from '../application/mount-commands/mount-commands.ts';
 import { answerMountClient } from '../application/mount-commands/mount-server.ts';
+import { isOutOfRoom } from '../base/disk/out-of-room.ts';
 import { messageOf } from '../base/pure/errors.ts';
 import { abortable } from '../base/system/abortable.ts';
 import { isExternal } from '../base/system/failures.ts';
@@ -16,6 +17,9 @@ import type { CsiDriver } from '../volume/kubernetes/driver.ts';
 import { foldersOf } from '../volume/mount/mounts.ts';
 import type { AssembledNode } from './assemble.ts';
 import { listenAddressesOf, type NodeSettings } from './node-settings.ts';
+
+/** The pauses between the attempts to make the socket on a disk without an inode. */
+const SOCKET_PAUSES = { pauseMs: 100, pauseMsMax: 1000 };
 
 /** A node's attached volumes. Disposal resolves when their users have ended, and they are free. */
 export interface MountService extends AsyncDisposable {
@@ -101,8 +105,12 @@ async function listenForCommands(
   server.maxConnections = MOUNT_USES_MAX;
   const warn = (error: unknown): void =>
     logger.warn?.('quorlite volume mount may not work on this node', { reason: messageOf(error) });
+  const listen = (): Promise<void> => listenLocally(server, mountSocketIn(directory));
   if (process.platform === 'linux')
-    await listenLocally(server, mountSocketIn(directory)).catch(warn);
+    await listen().catch((error: unknown) => {
+      warn(error);
+      if (isOutOfRoom(error)) scope.spawn(scope.retry(SOCKET_PAUSES, isOutOfRoom, listen));
+    });
   server.on('error', warn);
   scope.onStop(() => server.close());
 }

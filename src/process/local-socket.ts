@@ -14,10 +14,15 @@ const PATH_BYTES_MAX = 103;
 /** Listens at `file`, for root and this user. The caller must have locked the data directory. */
 export async function listenLocally(server: Server, file: string): Promise<void> {
   const address = shortPathOf(file);
+  try {
+    // Only a dead node can have left this.
+    fs.rmSync(address.path, { force: true });
+    await once(server.listen(address.path), 'listening');
+  } catch (error) {
+    address[Symbol.dispose]();
+    throw error;
+  }
   server.once('close', () => address[Symbol.dispose]());
-  // Only a dead node can have left this.
-  fs.rmSync(address.path, { force: true });
-  await once(server.listen(address.path), 'listening');
   fs.chmodSync(address.path, 0o600);
 }
 

@@ -26,6 +26,7 @@ export interface InstanceScope {
   readonly first: number | null;
   /** Its UTS namespace, and the mount's process, whose session is in there but is no member. */
   readonly namespace: { readonly name: string; readonly owner: number } | null;
+  /** The `scratch` of a volume is the folder with its state files. */
   readonly volumes: readonly { readonly path: string; readonly scratch: string }[];
 }
 

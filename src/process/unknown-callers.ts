@@ -14,6 +14,17 @@ export function unknownCallersFile(scratch: string): string {
   return `${scratch}/unknown-callers`;
 }
 
+/** Makes the file that `expectUnknownCallers` renames, because a full disk may have no inode. */
+export function makeKnownCallersFile(scratch: string): void {
+  fs.writeFileSync(knownCallersFile(scratch), '');
+}
+
+/** Records that a volume has such users. */
+export function expectUnknownCallers(scratch: string): void {
+  const file = unknownCallersFile(scratch);
+  if (!fs.existsSync(file)) fs.renameSync(knownCallersFile(scratch), file);
+}
+
 /** The threads that may wait for the volumes of a tenure that has ended. */
 export class UnknownCallers {
   readonly #areExpected: boolean;
@@ -35,4 +46,8 @@ export class UnknownCallers {
     this.#waiting = waiting;
     return !waiting.isDisjointFrom(before);
   }
+}
+
+function knownCallersFile(scratch: string): string {
+  return `${scratch}/known-callers`;
 }

@@ -18,17 +18,24 @@ export function writingContainersFile(scratch: string): string {
   return `${scratch}/containers`;
 }
 
+/** Makes that file, without a record. */
+export function makeWritingContainersFile(scratch: string): void {
+  fs.writeFileSync(writingContainersFile(scratch), '\n'.repeat(FILE_BYTES));
+}
+
 /** The writer of that file. When the file is full, new records replace the oldest. */
 export class WritingContainers {
   readonly #descriptor: number;
+  readonly #persist: (write: () => void) => void;
   readonly #callers = new Set<number>();
   readonly #keys = new Set<string>();
   #forgetAt = 0;
   #position = 0;
 
-  constructor(scratch: string) {
-    this.#descriptor = fs.openSync(writingContainersFile(scratch), 'w');
-    fs.writeFileSync(this.#descriptor, '\n'.repeat(FILE_BYTES));
+  /** `persist` repeats a write, which needs room on a file system that copies on write. */
+  constructor(scratch: string, persist: (write: () => void) => void) {
+    this.#descriptor = fs.openSync(writingContainersFile(scratch), 'r+');
+    this.#persist = persist;
   }
 
   /** Records the container of a thread whose call changes the volume. Call it before the reply. */
@@ -51,6 +58,8 @@ export class WritingContainers {
       this.#keys.clear();
     }
     this.#keys.add(key);
-    this.#position += fs.writeSync(this.#descriptor, line, this.#position);
+    this.#persist(() => {
+      this.#position += fs.writeSync(this.#descriptor, line, this.#position);
+    });
   }
 }

@@ -1,3 +1,4 @@
+import { isCausedByFullDisk } from '../../base/disk/out-of-room.ts';
 import type {
   InstanceReport,
   InstanceState,
@@ -40,7 +41,7 @@ export interface Supervision extends CandidacyOptions, Inspection {
   readonly settle?: () => Promise<void>;
   /** Finishes the work of an instance that has ended. The node keeps the tenure meanwhile. */
   readonly end?: () => Promise<void>;
-  /** Starts an instance. A rejection ends the supervision. */
+  /** Starts an instance. A rejection ends the supervision, unless a full disk is its cause. */
   readonly start: (tenure: Tenure) => Promise<ApplicationInstance>;
   /** Takes the place of `start` while the application is stopped, and keeps its data open. */
   readonly idle?: (tenure: Tenure) => Promise<ApplicationInstance>;
@@ -108,6 +109,8 @@ const STABLE_MS = 30_000;
  * The pauses after starts in a row that have failed before the command ran. Each costs a tenure.
  */
 const START_PAUSES = { pauseMs: 25, pauseMsMax: 2000 };
+
+const NO_ROOM = 'the disk of the temporary folder is full. Free some space, or change TMPDIR';
 
 /** So many failed starts in a row may be the cluster's fault, as in an election. */
 const STARTS_EXCUSED = 2;
@@ -249,6 +252,17 @@ export class Supervisor {
     await this.installation.onFailedStart(cause);
   }
 
+  /** Gives the tenure up for a while after a start on a full disk. Throws any other error. */
+  async #awaitRoom(error: unknown, signal: AbortSignal): Promise<null> {
+    if (!isCausedByFullDisk(error)) throw error;
+    await this.#held.resign();
+    // The system's message names a new temporary folder each time.
+    await this.#onFailedStart(NO_ROOM);
+    this.#activity = { kind: 'standby' };
+    await sleep(this.#parts.clock, START_PAUSES.pauseMsMax, signal);
+    return null;
+  }
+
   /** Waits until this node may start an instance. Returns null if it stops first. */
   async #nextTenure(signal: AbortSignal): Promise<ClaimedTenure | null> {
     const { agent, clock, logger } = this.#parts;
@@ -328,7 +342,10 @@ export class Supervisor {
     const { clock, logger } = this.#parts;
     const { start, idle = startNothing, health: check = null, stopMs } = this.#options;
     const { isStopped } = orders;
-    const instance = await (isStopped ? idle : start)(tenure);
+    const instance = await (isStopped ? idle : start)(tenure).catch((error: unknown) =>
+      this.#awaitRoom(error, signal),
+    );
+    if (instance === null) return { kind: 'replaced' };
     const fields = { term: tenure.number, ...(version !== null && { version }) };
     logger.info?.(isStopped ? 'The application is stopped' : 'Started the application', fields);
     const health = new InstanceHealth(clock, isStopped ? null : check);

@@ -9,3 +9,8 @@ export function isOutOfRoom(error: unknown): boolean {
   if ('errno' in error && error.errno === -constants.errno.EDQUOT) return true;
   return 'code' in error && (error.code === 'ENOSPC' || error.code === 'EDQUOT');
 }
+
+/** Whether `isOutOfRoom` holds for an error or for its cause. */
+export function isCausedByFullDisk(error: unknown): boolean {
+  return isOutOfRoom(error) || (isError(error) && isOutOfRoom(error.cause));
+}

@@ -69,10 +69,11 @@ export class Launcher {
     };
     const account = profile?.account ?? null;
     const all = databasesOf(files, tenure, { onMisled: restart, account });
-    const server = await DriverServer.listen(
-      link,
-      account === null ? all : withRightsOf(account, all),
-    );
+    const allowed = account === null ? all : withRightsOf(account, all);
+    const server = await DriverServer.listen(link, allowed).catch((error: unknown) => {
+      rmSync(scratch, { recursive: true, force: true });
+      throw error;
+    });
     if (account !== null) admit(account, link);
     const cleanUp = (): void => {
       // A call may wait for the cluster for long, and nobody is left to get its reply.

@@ -4,7 +4,12 @@ import path from 'node:path';
 import { accountToRunAs } from '../../application/launch/profile/profile.ts';
 import { SqliteWatcher } from '../../application/launch/sqlite-watcher.ts';
 import { VolumeLauncher } from '../../application/launch/volume-launcher.ts';
+import { isOutOfRoom } from '../../base/disk/out-of-room.ts';
+import { messageOf } from '../../base/pure/errors.ts';
+import type { Logger } from '../../base/pure/logger.ts';
 import { problemsOf } from '../../base/pure/problems/list.ts';
+import { SYSTEM_CLOCK } from '../../base/system/system.ts';
+import { sleep } from '../../base/system/waiting.ts';
 import { checkSettings } from '../../node/check.ts';
 import type { NodeSettings } from '../../node/node-settings.ts';
 import { isLocal } from '../../sdk/driver/store/link.ts';
@@ -12,12 +17,20 @@ import { DiskFolder } from '../../volume/mount/disk-folder.ts';
 import { doubtAbout } from '../../volume/mount/exclusions.ts';
 import { type FolderGuard, guardFolder, relativeIn } from '../../volume/mount/folder-guard.ts';
 import { FolderWatch } from '../../volume/mount/folder-watch.ts';
-import { findCommandMountSetup, mayBind, rehearseMount } from '../../volume/mount/mount-setup.ts';
+import {
+  findCommandMountSetup,
+  mayBind,
+  type MountSetup,
+  rehearseMount,
+} from '../../volume/mount/mount-setup.ts';
 import { type GivenVolume, patternIn, prepareVolumes } from '../../volume/mount/volume-options.ts';
 import { ownFilesOf } from '../options/own-files.ts';
 import { FLAGS } from '../serve/serve.ts';
 import { type ApplicationNode, runApplication } from './application-node.ts';
 import { type RunOptions, runOptions } from './options.ts';
+
+/** The pause between two trial mounts that have no room for their folder. */
+const TRIAL_PAUSE_MS = 1000;
 
 const REMEDY =
   'Move it into a volume, or add --volume for its folder. If it may be lost, name it in --exclude';
@@ -33,7 +46,7 @@ export async function runOnVolumes(
   const { logger } = settings;
   const account = await accountToRunAs(options.runAs);
   const given = await volumesOf(options, settings);
-  const setup = await findCommandMountSetup(options.hostname);
+  const setup = await awaitMountSetup(options.hostname, logger);
   const guarding = { kind: 'run', mayCover: mayBind(setup), logger } as const;
   const guards = new Map<string, FolderGuard>();
   await using _guards = {
@@ -88,6 +101,19 @@ export async function runOnVolumes(
     { account, options, settings: { ...settings, volumeFolders }, words, volumes: given },
     use,
   );
+}
+
+async function awaitMountSetup(hostname: string | null, logger: Logger): Promise<MountSetup> {
+  for (let isTold = false; ; isTold = true) {
+    try {
+      return await findCommandMountSetup(hostname);
+    } catch (error) {
+      if (!isOutOfRoom(error)) throw error;
+      const text = 'The node waits for room in its temporary folder. Free some, or change TMPDIR';
+      if (!isTold) logger.warn?.(text, { reason: messageOf(error) });
+      await sleep(SYSTEM_CLOCK, TRIAL_PAUSE_MS);
+    }
+  }
 }
 
 function callRulesOf({ proxy, proxyNoHold, gate, logFileCalls }: RunOptions) {

@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 
 import { accountToRunAs } from '../../application/launch/profile/profile.ts';
 import { SqliteWatcher } from '../../application/launch/sqlite-watcher.ts';
+import { isCausedByFullDisk } from '../../base/disk/out-of-room.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { sh } from '../../base/pure/sh.ts';
 import { budgetBesideApplication, setMemoryBytes } from '../../base/system/memory.ts';
@@ -90,7 +91,12 @@ async function checkDriversReadable(account: UnixAccount): Promise<void> {
 function checkTemporaryFolder(): void {
   if (!existsSync(tmpdir()))
     throw refusal(`the temporary folder ${tmpdir()} does not exist. Create it, or change TMPDIR`);
-  rmdirSync(makeLinkDirectory());
+  try {
+    rmdirSync(makeLinkDirectory());
+  } catch (error) {
+    // The node starts, and only its application waits for room.
+    if (!isCausedByFullDisk(error)) throw error;
+  }
 }
 
 function warnIfInside(data: string, logger: Logger): void {

@@ -16,7 +16,9 @@ export class Handles {
   #count = 0;
 
   constructor(path: string) {
-    this.#descriptor = fs.openSync(path, 'w', 0o600);
+    // The file has its full size from the start, so that a full disk cannot refuse a byte.
+    fs.writeFileSync(path, Buffer.alloc(HANDLES_MAX, BYTE[1]), { mode: 0o600 });
+    this.#descriptor = fs.openSync(path, 'r+');
   }
 
   /** @throws {QuorliteError} `too-large` */

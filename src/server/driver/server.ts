@@ -14,7 +14,12 @@ export class DriverServer {
   /** Listens at the paths of `link`, whose directory only this user may enter. */
   static async listen(link: Link, databases: DriverDatabases): Promise<DriverServer> {
     const server = new DriverServer(link, databases);
-    await once(server.#server.listen(link.socket), 'listening');
+    try {
+      await once(server.#server.listen(link.socket), 'listening');
+    } catch (error) {
+      await server.close();
+      throw error;
+    }
     return server;
   }
 

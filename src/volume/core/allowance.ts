@@ -2,6 +2,7 @@ import { neededBytesOf } from './commit-room.ts';
 import { FileError, type Inode } from './inode.ts';
 import { NO_STEPS } from './no-steps.ts';
 import type { OpenFiles } from './open-files.ts';
+import type { VolumePorts } from './ports.ts';
 import {
   ask,
   type Answers,
@@ -21,17 +22,23 @@ const VALID_IN_SAVE_NS = VALID_NS + 2_000_000_000n;
 /** An answer is used for this part of its room, because other volumes get the same answer. */
 const SHARE = 1 / 8;
 
+/** These uses would add to a backlog of the scratch files. */
+const SCRATCH_USES: ReadonlySet<RoomUse> = new Set(['sqliteFiles', 'rewrites', 'local']);
+
 /**
  * The disk space that calls may take. The store cannot refuse a message, so a call must get its
- * room before it changes anything. Only a new answer of the store refuses a call.
+ * room before it changes anything. Only a new answer of the store refuses a call, or a backlog of
+ * the scratch files, which shows that the disk is full whatever it reports.
  */
 export class Allowance {
   readonly #nowNs: () => bigint;
+  readonly #scratch: VolumePorts['scratch'];
   readonly #files: OpenFiles;
   #known: { readonly room: Answers['room']; readonly atNs: bigint } | null = null;
   #takenBytes = 0;
 
-  constructor(nowNs: () => bigint, files: OpenFiles) {
+  constructor({ nowNs, scratch }: VolumePorts, files: OpenFiles) {
+    this.#scratch = scratch;
     this.#files = files;
     this.#nowNs = nowNs;
   }
@@ -42,7 +49,7 @@ export class Allowance {
    * @throws {FileError} `ENOSPC`, after a call of `onRefused`
    */
   takeBefore(wish: RoomWish, onRefused: (() => void) | null): Steps {
-    if (!this.#isKnownToFit(wish)) return this.#askFor(wish, onRefused);
+    if (!this.#isKnownToFit(wish) || this.#hasBacklog(wish)) return this.#askFor(wish, onRefused);
     this.#takenBytes += wish.bytes;
     return NO_STEPS;
   }
@@ -90,7 +97,7 @@ export class Allowance {
 
   *#askFor(wish: RoomWish, onRefused: (() => void) | null): Steps {
     const room = yield* this.#renew(wish);
-    if (neededBytesOf(wish, room) > room[wish.use]) {
+    if (neededBytesOf(wish, room) > room[wish.use] || this.#hasBacklog(wish)) {
       onRefused?.();
       throw new FileError('ENOSPC');
     }
@@ -100,6 +107,10 @@ export class Allowance {
   *#askForQuota(bytes: number): Steps {
     yield* this.#renew({ use: 'changes', bytes: 0, commit: null });
     if (!this.#isWithinQuota(bytes)) throw new FileError('ENOSPC');
+  }
+
+  #hasBacklog({ use }: RoomWish): boolean {
+    return !this.#scratch.writeBacklog() && SCRATCH_USES.has(use);
   }
 
   /** The databases have grown by no more than was taken since the last answer. */

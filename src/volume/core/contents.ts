@@ -87,10 +87,10 @@ export class Contents {
 
   /** For a database, call `MainFile.beforeWrite` first. */
   write(inode: Inode, position: number, data: Uint8Array): void {
-    const { outbox, scratch } = this.#context;
+    const { outbox } = this.#context;
     const finder = this.finderOf(inode);
     if (finder !== null) finder.writeMain(position, data);
-    else if (inode.home !== 'store') scratch.write(inode.ino, position, data);
+    else if (inode.home !== 'store') this.#writeLocal(inode, position, data);
     else outbox.add({ kind: 'write', ino: inode.ino, position, data });
     if (position < HEADER_BYTES)
       this.#heads.get(inode)?.set(data.subarray(0, HEADER_BYTES - position), position);
@@ -149,6 +149,17 @@ export class Contents {
     this.finders.delete(inode);
     inode.database = null;
     usage.databases--;
+  }
+
+  #writeLocal({ ino, size }: Inode, position: number, data: Uint8Array): void {
+    const { scratch } = this.#context;
+    try {
+      scratch.write(ino, position, data);
+    } catch (error) {
+      // A part of a refused write must not lengthen an excluded file.
+      if (error instanceof FileError) scratch.resize(ino, size);
+      throw error;
+    }
   }
 
   #setSize(inode: Inode, size: number): void {

@@ -48,7 +48,11 @@ export function* stagePages(
     const places = numbers.map(placeOf);
     const inos = places.map(({ ino }) => ino);
     const positions = places.map(({ position }) => position);
-    const sum = scratch.lend(places);
+    let sum = scratch.lend(places);
+    while (sum === null) {
+      yield* pauses.pause(database, { token, awaits: 'room' });
+      sum = scratch.lend(places);
+    }
     yield* ask({ kind: 'stage', token, numbers, inos, positions, sum, isFirst, bookedBytes });
     yield* pauses.pause(database, { token, awaits: isLast ? 'all parts' : 'most parts' });
     isFirst = false;

@@ -94,7 +94,7 @@ export class Tree {
     }
     if (inode.isDirectory) inode.entries = new Map();
     if (home === 'store') this.#admit(inode);
-    if (home === 'excluded') excluded?.create(pathOf(slot), inode);
+    if (home === 'excluded') this.#createExcluded(slot, inode);
     else excluded?.remove(pathOf(slot));
     this.link(slot, inode);
     return inode;
@@ -172,6 +172,15 @@ export class Tree {
     outbox.add({ kind: 'link', parent: parent.ino, name, ino: inode.ino });
     outbox.save(parent);
     outbox.save(inode);
+  }
+
+  #createExcluded(slot: Slot, inode: Inode): void {
+    try {
+      this.#context.excluded?.create(pathOf(slot), inode);
+    } catch (error) {
+      this.collect(inode);
+      throw error;
+    }
   }
 
   #unstore(inode: Inode): void {

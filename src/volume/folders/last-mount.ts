@@ -3,7 +3,8 @@
 import fs from 'node:fs';
 import path from 'node:path';
 
-import { syncName } from '../../base/disk/durable.ts';
+import { syncName, syncPath } from '../../base/disk/durable.ts';
+import { isOutOfRoom } from '../../base/disk/out-of-room.ts';
 import type { MountedVolume } from '../fuse/channel.ts';
 import type { LastHolder, VolumeOrigin } from '../store/last-holder.ts';
 
@@ -25,7 +26,7 @@ export interface Staleness {
 /** The name of the record in a volume's own folder. */
 export const LAST_MOUNT_FILE = 'last-mount-1.json';
 
-/** `last` is null before a machine's first mount, and after one by release 0.6. */
+/** `last` is null before a machine's first mount, and after one by 0.6 or on a full disk. */
 export function stalenessOf(
   holder: LastHolder,
   last: MountRecord | null,
@@ -59,13 +60,22 @@ export function parseLastMount(text: string): MountRecord | null {
   }
 }
 
-/** Replaces the record durably, unless it is the same. */
+/**
+ * Replaces the record durably, unless it is the same. A full disk is left without a record, so the
+ * next mount empties the caches.
+ */
 export function writeLastMount(volume: MountedVolume, record: MountRecord): void {
   const file = fileOf(volume);
   const text = JSON.stringify(record);
   if (text === JSON.stringify(readLastMount(volume))) return;
-  fs.writeFileSync(`${file}.new`, text, { flush: true });
-  fs.renameSync(`${file}.new`, file);
+  try {
+    fs.writeFileSync(`${file}.new`, text, { flush: true });
+    fs.renameSync(`${file}.new`, file);
+  } catch (error) {
+    if (!isOutOfRoom(error)) throw error;
+    for (const one of [file, `${file}.new`]) fs.rmSync(one, { force: true });
+    return syncPath(path.dirname(file));
+  }
   syncName(file);
 }
 

@@ -1,8 +1,12 @@
 import fs from 'node:fs';
 
-import type { MountedVolume } from './channel.ts';
+import { type MountedVolume, type MountTask, stateFolderOf, waitRuleOf } from './channel.ts';
 import type { MountRequest } from './frames.ts';
+import { waitForRoom } from './full-disk.ts';
 import { ReturnedMessages } from './returned-messages.ts';
+
+/** The names of a volume's `AwaitedCountFile`s. */
+export const COUNT_FILES = ['gate', 'ctimes', 'waits'] as const;
 
 /**
  * For how many messages of a volume an answer must wait, as `ReturnedMessages` counts them. The
@@ -15,8 +19,8 @@ export class AwaitedCountFile {
    * The file `ctimes` has the number of the last message with ctimes, for a drain. The file `waits`
    * belongs to `WaitModeFile`.
    */
-  constructor({ scratch }: MountedVolume, name: 'gate' | 'ctimes' | 'waits' = 'gate') {
-    this.#state = { kind: 'open', descriptor: fs.openSync(`${scratch}/${name}`, 'a', 0o600) };
+  constructor(stateFolder: string, name: (typeof COUNT_FILES)[number]) {
+    this.#state = { kind: 'open', descriptor: fs.openSync(`${stateFolder}/${name}`, 'r+') };
   }
 
   read(): number {
@@ -47,12 +51,15 @@ export class AwaitedCounts {
   }[];
   readonly #returned = new ReturnedMessages();
 
-  /** The messages of `own` also wait for the earlier calls on the `ordered` volumes. */
-  constructor(own: MountedVolume, ordered: readonly MountedVolume[]) {
-    this.#own = new AwaitedCountFile(own);
+  /** Under the gate, the messages of `own` also wait for the earlier calls on other volumes. */
+  constructor(plan: MountTask, own: MountedVolume) {
+    const counterOf = (volume: MountedVolume): AwaitedCountFile =>
+      new AwaitedCountFile(stateFolderOf(plan, volume), 'gate');
+    const ordered = waitRuleOf(plan, own) === 'gate' ? plan.volumes : [];
+    this.#own = counterOf(own);
     this.#others = ordered
       .filter(({ name }) => name !== own.name)
-      .map((other) => ({ volume: other.name, counter: new AwaitedCountFile(other), count: 0 }));
+      .map((other) => ({ volume: other.name, counter: counterOf(other), count: 0 }));
   }
 
   /** Call it before each message that is no question. */
@@ -69,6 +76,6 @@ export class AwaitedCounts {
     const returned = this.#returned;
     const before = returned.count;
     returned.onCall(sent, waits);
-    if (returned.count > before) this.#own.write(returned.count);
+    if (returned.count > before) waitForRoom(() => this.#own.write(returned.count));
   }
 }

@@ -9,6 +9,7 @@ import type { Attributes, InodeNumber } from '../core/protocol.ts';
 import type { MountedVolume } from './channel.ts';
 import { applyAttributes, attributesAt, pathUnder } from './disk-files.ts';
 import { ExcludedXattrs } from './excluded-xattrs.ts';
+import { hasRoomFor, refuseWithoutRoom, waitForRoom } from './full-disk.ts';
 import { matcherOf } from './path-patterns.ts';
 import type { ScratchFiles } from './scratch-files.ts';
 
@@ -27,6 +28,8 @@ export class ExcludedDirectory implements ExcludedFiles {
   readonly #xattrs: ExcludedXattrs;
   /** The directories that have not changed since their last sync. The root is ".". */
   readonly #synced = new Set<string>();
+  /** The files that a full disk has denied a link in the scratch directory, by their paths. */
+  readonly #withoutLink = new Map<string, InodeNumber>();
   /** The last path that was found to be a directory, with no link on the way. */
   #plainDirectory = '.';
 
@@ -46,35 +49,28 @@ export class ExcludedDirectory implements ExcludedFiles {
   }
 
   adopt(path: string, ino: InodeNumber): void {
-    fs.linkSync(this.#at(path), this.#scratch.keepOnDisk(ino));
+    const link = (): void => fs.linkSync(this.#at(path), this.#scratch.keepOnDisk(ino));
+    if (!hasRoomFor(link)) this.#useWithoutLink(path, ino);
   }
 
   create(path: string, attributes: Attributes & FileAccess): void {
-    const { ino, mode, target } = attributes;
-    if (!this.#fits(path)) return;
-    this.remove(path);
-    this.#prepareParent(path);
-    if (target !== null) fs.symlinkSync(Buffer.from(target, 'latin1'), this.#at(path));
-    else if ((mode & MODE.type) === MODE.directory) fs.mkdirSync(this.#at(path));
-    else if ((mode & MODE.type) === MODE.file) {
-      const file = this.#scratch.keepOnDisk(ino);
-      this.#scratch.resize(ino, 0);
-      fs.linkSync(file, this.#at(path));
-    }
+    refuseWithoutRoom(() => this.#make(path, attributes));
     this.update(path, attributes);
   }
 
   mirror(path: string, attributes: Attributes & FileAccess): void {
-    if (this.#find(path)?.isDirectory() !== true) this.create(path, attributes);
-    else this.update(path, attributes);
+    const exists = this.#find(path)?.isDirectory() === true;
+    if (exists || hasRoomFor(() => this.#make(path, attributes))) this.update(path, attributes);
   }
 
   update(path: string, attributes: Attributes & FileAccess): void {
     const isLink = attributes.target !== null;
     if (this.#find(path)?.isSymbolicLink() !== isLink) return;
     this.#synced.delete(path);
-    applyAttributes(this.#at(path), { ...attributes, mode: modeWithoutAcls(attributes) });
-    this.#xattrs.set(path, attributes);
+    waitForRoom(() => {
+      applyAttributes(this.#at(path), { ...attributes, mode: modeWithoutAcls(attributes) });
+      this.#xattrs.set(path, attributes);
+    });
   }
 
   move(from: string, to: string): void {
@@ -83,18 +79,23 @@ export class ExcludedDirectory implements ExcludedFiles {
     if (found === undefined) return this.remove(to);
     // One file replaces another in a single step, so that a crash leaves one of them.
     if (found.isDirectory() || this.#find(to)?.isDirectory() === true) this.remove(to);
-    this.#prepareParent(to);
+    // The core has removed the old holder of the name already, so the call cannot be refused.
+    waitForRoom(() => this.#prepareParent(to));
     this.#beforeLeaving(from, found);
-    fs.renameSync(this.#at(from), this.#at(to));
-    this.#xattrs.remove(to);
-    this.#xattrs.move(from, to);
+    for (const [, ino] of this.#takeWithoutLink(to, found)) this.#scratch.keepOpen(ino);
+    waitForRoom(() => fs.renameSync(this.#at(from), this.#at(to)));
+    for (const [path, ino] of this.#takeWithoutLink(from, found))
+      this.#useWithoutLink(to + path.slice(from.length), ino);
+    waitForRoom(() => this.#xattrs.remove(to));
+    waitForRoom(() => this.#xattrs.move(from, to));
   }
 
   remove(path: string): void {
     const found = this.#find(path);
     if (found === undefined) return;
-    this.#xattrs.remove(path);
+    waitForRoom(() => this.#xattrs.remove(path));
     this.#beforeLeaving(path, found);
+    for (const [, ino] of this.#takeWithoutLink(path, found)) this.#scratch.keepOpen(ino);
     if (found.isDirectory()) fs.rmSync(this.#at(path), { recursive: true });
     else fs.unlinkSync(this.#at(path));
   }
@@ -107,12 +108,41 @@ export class ExcludedDirectory implements ExcludedFiles {
   /** It syncs the parents too, because the application cannot know which of them are new here. */
   syncDirectory(path: string): void {
     if (this.#find(path)?.isDirectory() !== true) return;
-    this.#xattrs.sync();
+    waitForRoom(() => this.#xattrs.sync());
     for (let directory = posix.normalize(path); ; directory = posix.dirname(directory)) {
       if (!this.#synced.has(directory)) syncPath(this.#at(directory));
       this.#synced.add(directory);
       if (directory === '.') return;
     }
+  }
+
+  #make(path: string, { ino, mode, target }: Attributes): void {
+    if (!this.#fits(path)) return;
+    this.remove(path);
+    this.#prepareParent(path);
+    if (target !== null) fs.symlinkSync(Buffer.from(target, 'latin1'), this.#at(path));
+    else if ((mode & MODE.type) === MODE.directory) fs.mkdirSync(this.#at(path));
+    else if ((mode & MODE.type) === MODE.file) {
+      const file = this.#scratch.keepOnDisk(ino);
+      this.#scratch.resize(ino, 0);
+      fs.linkSync(file, this.#at(path));
+    }
+  }
+
+  #useWithoutLink(path: string, ino: InodeNumber): void {
+    this.#withoutLink.set(path, ino);
+    this.#scratch.useAt(ino, this.#at(path));
+  }
+
+  /** Forgets and returns the files without a link that are at `top`, or below a directory there. */
+  #takeWithoutLink(top: string, found: fs.Stats): [path: string, ino: InodeNumber][] {
+    const below = (path: string): boolean => path.startsWith(`${top}/`);
+    const paths = found.isDirectory() ? [...this.#withoutLink.keys()].filter(below) : [top];
+    return paths.flatMap((path): [string, InodeNumber][] => {
+      const ino = this.#withoutLink.get(path);
+      this.#withoutLink.delete(path);
+      return ino === undefined ? [] : [[path, ino]];
+    });
   }
 
   /** Makes the directory in which `path` is about to appear. */

@@ -1,7 +1,6 @@
 import { must } from '../../base/pure/assert.ts';
 import type { WaitMode } from '../core/wait-rule.ts';
 import { AwaitedCountFile } from './awaited-counts.ts';
-import type { MountedVolume } from './channel.ts';
 
 /** A file that was never written means the first. */
 const MODES: readonly WaitMode[] = ['strict', 'fsync', 'gate', 'behind'];
@@ -10,8 +9,8 @@ const MODES: readonly WaitMode[] = ['strict', 'fsync', 'gate', 'behind'];
 export class WaitModeFile {
   readonly #file: AwaitedCountFile;
 
-  constructor(volume: MountedVolume) {
-    this.#file = new AwaitedCountFile(volume, 'waits');
+  constructor(stateFolder: string) {
+    this.#file = new AwaitedCountFile(stateFolder, 'waits');
   }
 
   read(): WaitMode {

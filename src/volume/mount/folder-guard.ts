@@ -7,6 +7,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 
 import { syncPathSoon } from '../../base/disk/durable.ts';
+import { isOutOfRoom } from '../../base/disk/out-of-room.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import type { OwnFile } from '../../base/pure/own-file.ts';
@@ -145,7 +146,10 @@ async function makeWithNote(folder: string, kind: FolderKind): Promise<string | 
   const note = `${made.path}/${NOTE}`;
   if ((await ownNames(made.real)).length > 0) return HAS_FILES;
   if (fs.existsSync(note)) return null;
-  await fs.promises.writeFile(note, ATTACHED_NOTE_TEXT, { flag: 'wx' });
+  await fs.promises.writeFile(note, ATTACHED_NOTE_TEXT, { flag: 'wx' }).catch((error: unknown) => {
+    // An empty note counts too.
+    if (!isOutOfRoom(error) || !fs.existsSync(note)) throw error;
+  });
   if (kind === 'temporary') return null;
   using written = pinExactly(`${made.real}/${NOTE}`);
   await syncPathSoon(written.path);

@@ -4,12 +4,15 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
+import { isOutOfRoom } from '../../base/disk/out-of-room.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { isSystemError, nullIf } from '../../base/system/failures.ts';
 import { findSystemProgram } from '../../base/system/system-programs.ts';
 import { parseMountTable } from '../../process/mount-table.ts';
 import { mountArguments } from '../fuse/device.ts';
 import { fusermounting } from '../fuse/fusermount.ts';
 import { foldersOf, runSystemProgram, unmount } from './mounts.ts';
+import { MEMORY_FOLDER } from './state-files.ts';
 
 /** The namespaces that a mount's process makes, and that its instance enters. */
 export interface MountSetup {
@@ -82,7 +85,7 @@ export async function findCommandMountSetup(hostname: string | null): Promise<Mo
   } catch (error) {
     const canTry = ['fusermount3', 'perl'].every((name) => findSystemProgram(name) !== null);
     if (!canTry || !fs.existsSync('/dev/fuse') || process.geteuid?.() === 0) throw error;
-    if (hostname !== null) throw error;
+    if (hostname !== null || isOutOfRoom(error)) throw error;
     const setup = { ...PLAIN, usesFusermount: true };
     await tryMount(setup);
     return setup;
@@ -139,12 +142,27 @@ export function enterNamespacesOf(
 }
 
 async function failureOfTrial(setup: MountSetup): Promise<string | null> {
-  const made = await fs.promises.mkdtemp(path.join(tmpdir(), 'quorlite-'));
+  const made = await makeTrialFolder();
   const directory = await fs.promises.realpath(made);
   const failure = await runTrial(setup, directory).then(() => null, messageOf);
   await unmount(directory);
   await fs.promises.rmdir(directory);
   return failure;
+}
+
+/** Rejects with the error of the temporary folder if the one in memory fails too. */
+async function makeTrialFolder(): Promise<string> {
+  const makeIn = (parent: string): Promise<string> =>
+    fs.promises.mkdtemp(path.join(parent, 'quorlite-'));
+  try {
+    return await makeIn(tmpdir());
+  } catch (error) {
+    const made = isOutOfRoom(error)
+      ? await makeIn(MEMORY_FOLDER).catch(nullIf(isSystemError))
+      : null;
+    if (made === null) throw error;
+    return made;
+  }
 }
 
 /** Mounts a directory, and looks for the mount in the way that a node looks for its volumes. */

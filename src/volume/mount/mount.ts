@@ -20,6 +20,7 @@ import {
   descriptorsOf,
   type MountedVolume,
   type MountTask,
+  stateFolderOf,
   waitRuleOf,
 } from '../fuse/channel.ts';
 import { fusermounting } from '../fuse/fusermount.ts';
@@ -29,6 +30,7 @@ import type { VolumeStore } from '../store/store.ts';
 import { enterNamespacesOf, makeNamespaces, type MountSetup } from './mount-setup.ts';
 import { foldersOf, unmount } from './mounts.ts';
 import { MountRelay } from './relay.ts';
+import { makeStateFiles } from './state-files.ts';
 
 /** Each thread and each arena of malloc keeps memory, and a mount needs no certificates. */
 const LEAN_RUNTIME = {
@@ -38,7 +40,7 @@ const LEAN_RUNTIME = {
 };
 
 /** What a mount's process is started with. */
-export type MountOptions = Omit<MountTask, 'scratchBytes'> & MountSetup;
+export type MountOptions = Omit<MountTask, 'scratchBytes' | 'memoryFolder'> & MountSetup;
 
 /** The process that mounts the volumes of one tenure, as its `TenureMount` sees it. */
 export class Mount {
@@ -55,6 +57,7 @@ export class Mount {
   readonly #stores: VolumeStore[] = [];
   /** Has each volume if the plan `countsMessages`, and is empty otherwise. */
   readonly #counters = new Map<MountRelay, AwaitedCountFile>();
+  readonly #ctimeCounters = new Map<VolumeStore, AwaitedCountFile>();
   readonly #modeFiles: WaitModeFile[] = [];
   /** The descriptor of the UTS namespace. While that is open, no other gets its name. */
   #namespace: number | null = null;
@@ -62,7 +65,8 @@ export class Mount {
 
   /** Starts the process. Calls on its volumes wait until `serve`. */
   constructor(given: MountOptions, ports: ScopePorts) {
-    const plan = { ...given, scratchBytes: scratchBytesFor(given.volumes.length) };
+    const memoryFolder = makeStateFiles(given.volumes);
+    const plan = { ...given, scratchBytes: scratchBytesFor(given.volumes.length), memoryFolder };
     const sockets = plan.volumes.flatMap(() => ['pipe', 'pipe'] as const);
     const stdio = ['ignore', 'pipe', 'pipe', ...sockets] as const;
     const runtime = runtimePath(stdio.length);
@@ -104,15 +108,15 @@ export class Mount {
 
   /** Where the instance runs, so that it sees the volumes. */
   get site(): InstanceSite {
-    const { isPrivate, mark, volumes } = this.#plan;
+    const { isPrivate, mark, volumes, memoryFolder } = this.#plan;
     const owner = this.#child.pid as number;
     const isCovered = volumes.some(({ path }) => path === process.cwd());
     const reserved = this.#namespace === null ? [] : [this.#namespace];
     const [name] = reserved.map((descriptor) => fs.readlinkSync(`/proc/self/fd/${descriptor}`));
     return {
       mark,
-      volumes,
-      scratch: null,
+      volumes: volumes.map((one) => ({ path: one.path, scratch: stateFolderOf(this.#plan, one) })),
+      scratch: memoryFolder,
       namespaces: enterNamespacesOf(owner, this.#plan),
       namespace: name === undefined ? null : { name, owner },
       directory: isCovered || isPrivate ? process.cwd() : null,
@@ -152,11 +156,8 @@ export class Mount {
 
   /** Resolves when the stores have taken the ctimes of all calls that have returned. */
   async receiveCtimes(): Promise<void> {
-    for (const volume of this.#plan.volumes) {
-      const counter = new AwaitedCountFile(volume, 'ctimes');
-      counter.close();
-      await storeNamed(this.#stores, volume.name).durableCount.whenTaken(counter.read());
-    }
+    for (const [store, counter] of this.#ctimeCounters)
+      await store.durableCount.whenTaken(counter.read());
   }
 
   /** Answers no further call. The mounts stay, and their calls wait until `release`. */
@@ -172,7 +173,11 @@ export class Mount {
       for (const socket of this.#child.stdio) socket?.destroy();
       if (this.#namespace !== null) fs.closeSync(this.#namespace);
       for (const counter of this.#counters.values()) counter.close();
+      for (const counter of this.#ctimeCounters.values()) counter.close();
       for (const file of this.#modeFiles) file.close();
+      const { memoryFolder } = this.#plan;
+      if (memoryFolder !== null)
+        await fs.promises.rm(memoryFolder, { recursive: true, force: true });
       for (const { path, scratch } of this.#plan.volumes) {
         // Another attached volume may have taken the folder over.
         if (foldersOf(this.#plan.mark).includes(path)) await unmount(path);
@@ -203,7 +208,10 @@ export class Mount {
         onDisconnected: () => this.#disconnection.abort(new Error(`${volume.path} was unmounted`)),
         ports: this.#scope,
       });
-      if (countsMessages(this.#plan)) this.#counters.set(relay, new AwaitedCountFile(volume));
+      const stateFolder = stateFolderOf(this.#plan, volume);
+      if (countsMessages(this.#plan))
+        this.#counters.set(relay, new AwaitedCountFile(stateFolder, 'gate'));
+      this.#ctimeCounters.set(store, new AwaitedCountFile(stateFolder, 'ctimes'));
       this.#startWaits(volume, store, relay);
       await relay.start();
     }
@@ -216,7 +224,7 @@ export class Mount {
     const rule = waitRuleOf(this.#plan, volume);
     if (rule === 'fsync') {
       const counter = must(this.#counters.get(relay), () => `${volume.name} has no counter`);
-      const file = new WaitModeFile(volume);
+      const file = new WaitModeFile(stateFolderOf(this.#plan, volume));
       const { flushMappings } = store;
       this.#modeFiles.push(file);
       store.waits.onMode = (mode) => file.write(mode);

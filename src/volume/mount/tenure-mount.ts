@@ -95,10 +95,8 @@ export class TenureMount {
     system: MountSystem = LINUX,
   ): Promise<TenureMount> {
     const { plan, stores, signal, ports } = options;
-    for (const { scratch } of plan.volumes) {
+    for (const { scratch } of plan.volumes)
       await fs.promises.rm(scratch, { recursive: true, force: true });
-      await fs.promises.mkdir(scratch, { recursive: true, mode: 0o700 });
-    }
     await options.localFiles.prepare(options, signal);
     signal.throwIfAborted();
     const mount = system.spawn(plan, ports);

@@ -7,6 +7,8 @@ import fs from 'node:fs';
 import path from 'node:path';
 
 import { makeDurableDirectory, syncPathSoon } from '../../../base/disk/durable.ts';
+import { isOutOfRoom } from '../../../base/disk/out-of-room.ts';
+import { deleteGently, entryOf } from '../../folders/delete-gently.ts';
 import type { MountedVolume } from '../../fuse/channel.ts';
 import { applyAttributes, pathUnder } from '../../fuse/disk-files.ts';
 import { ExcludedXattrs } from '../../fuse/excluded-xattrs.ts';
@@ -27,6 +29,23 @@ export async function emptyCaches(
   const { local, excluded } = volume;
   if (caches.length === 0 || !fs.existsSync(local)) return false;
   const patterns = new CachePatterns(excluded, caches);
+  try {
+    return await moveToHeap(volume, patterns);
+  } catch (error) {
+    if (!isOutOfRoom(error)) throw error;
+    return await deleteInPlace(local, patterns);
+  }
+}
+
+/** Returns the directories that `emptyCaches` has filled, and that are not deleted yet. */
+export function heapsOf(volume: MountedVolume): string[] {
+  const discarded = discardedOf(volume);
+  const names = fs.existsSync(discarded) ? fs.readdirSync(discarded) : [];
+  return names.map((name) => path.join(discarded, name));
+}
+
+async function moveToHeap(volume: MountedVolume, patterns: CachePatterns): Promise<boolean> {
+  const { local } = volume;
   const { found, searched } = await findCaches(local, patterns);
   makeDurableDirectory(discardedOf(volume), S_IRWXU);
   const heap = fs.mkdtempSync(`${discardedOf(volume)}/`);
@@ -50,11 +69,29 @@ export async function emptyCaches(
   return found.length > 0;
 }
 
-/** Returns the directories that `emptyCaches` has filled, and that are not deleted yet. */
-export function heapsOf(volume: MountedVolume): string[] {
-  const discarded = discardedOf(volume);
-  const names = fs.existsSync(discarded) ? fs.readdirSync(discarded) : [];
-  return names.map((name) => path.join(discarded, name));
+/** For a disk without room for a heap. The mount waits for the deletion. */
+async function deleteInPlace(local: string, patterns: CachePatterns): Promise<boolean> {
+  const { found, searched } = await findCaches(local, patterns);
+  const { signal } = new AbortController();
+  using xattrs = new ExcludedXattrs(local);
+  for (const one of found.toReversed()) {
+    const parent = path.dirname(one.path);
+    using _parent = opened(pathUnder(local, parent));
+    if (one.type !== 'directory' || patterns.isCache(`${parent}/`)) {
+      await deleteGently(one.file, signal);
+      xattrs.remove(one.path);
+      continue;
+    }
+    using _top = opened(one.file);
+    for (const name of await fs.promises.readdir(one.file, 'latin1')) {
+      await deleteGently(entryOf(one.file, name), signal);
+      xattrs.remove(`${one.path}/${name}`);
+    }
+    await syncPathSoon(one.file);
+  }
+  xattrs.sync();
+  for (const directory of searched) await syncPathSoon(directory);
+  return found.length > 0;
 }
 
 function discardedOf({ local }: MountedVolume): string {

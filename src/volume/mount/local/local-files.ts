@@ -8,6 +8,7 @@
 
 import { addAbortListener } from 'node:events';
 
+import { isOutOfRoom } from '../../../base/disk/out-of-room.ts';
 import { must } from '../../../base/pure/assert.ts';
 import { messageOf } from '../../../base/pure/errors.ts';
 import { problemsOf } from '../../../base/pure/problems/list.ts';
@@ -142,9 +143,19 @@ export class LocalFiles {
     const stale = stalenessOf(holder, readLastMount(volume), now);
     if (await emptyCaches(volume, stale.caches))
       this.#options.scope.logger.info?.('Emptied the caches of a volume', { volume: volume.name });
-    if (stale.hasMovedOn) markOutdated(volume);
+    if (stale.hasMovedOn) this.#markOutdated(volume);
     if (holder !== 'this node') await store.holder.record();
     writeLastMount(volume, now);
+  }
+
+  #markOutdated(volume: MountedVolume): void {
+    try {
+      markOutdated(volume);
+    } catch (error) {
+      if (!isOutOfRoom(error)) throw error;
+      const text = 'The excluded files of a volume may be outdated. The full disk cannot note that';
+      this.#options.scope.logger.warn?.(text, { volume: volume.name, path: volume.local });
+    }
   }
 
   async #delete(heap: string): Promise<void> {
