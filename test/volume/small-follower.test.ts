@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { until } from '../cluster/nodes.ts';
 import { BulkWriter } from './bulk-writer.ts';
 import { runHere } from './commands.ts';
-import { HOLDER, MIB, SMALL, SmallSite } from './small-site.ts';
+import { HOLDER, MIB, roomForCopy, SMALL, SmallSite } from './small-site.ts';
 import { volumeTests } from './volume-test.ts';
 
 const test = volumeTests(import.meta.filename, 'sqlite3 -version');
@@ -59,11 +59,6 @@ test('a node that release 0.8 has filled starts, and heals by itself', async () 
   await site.restart(SMALL);
   await awaitHealing(site, writer);
 });
-
-/** A node catches up if one copy fits above the mark of growth. */
-function roomForCopy(mebibytes: number): number {
-  return (mebibytes + 64 + 8) * MIB;
-}
 
 /** The commit succeeds without the small node, which says so before and after a restart. */
 async function leaveBehind(site: SmallSite, writer: BulkWriter): Promise<void> {

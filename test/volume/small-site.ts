@@ -9,6 +9,7 @@ import { statfsSync } from 'node:fs';
 
 import { checkout } from '../../scripts/release/checkout.ts';
 import { must } from '../../src/base/pure/assert.ts';
+import type { DiskUse, NodeFigures } from '../../src/base/pure/node-figures.ts';
 import type { Problem } from '../../src/base/pure/problems/problem.ts';
 import type { RedundancyReport } from '../../src/base/pure/redundancy.ts';
 import { until } from '../cluster/nodes.ts';
@@ -16,14 +17,14 @@ import { pollAnswer } from '../cluster/poll.ts';
 import { MAIN, type Program } from '../cluster/program.ts';
 import { Machines } from '../cluster/run/machines.ts';
 import { run } from '../fault/isolated.ts';
-import { send } from '../fault/sql.ts';
+import { type Answered, send } from '../fault/sql.ts';
 import { releaseOf } from '../releases/releases.ts';
-import { IDLE, nextStart, VOLUME } from './volume-test.ts';
+import { nextStart, VOLUME } from './volume-test.ts';
 
 /** A mebibyte. */
 export const MIB = 1_048_576;
 
-/** The machine that holds the volume `data`. */
+/** The machine that holds the volume `data`, unless the site has standbys. */
 export const HOLDER = 0;
 
 /** The voter with little memory, so that a commit of a few MiB goes through its temporary files. */
@@ -41,7 +42,25 @@ const DISK_BYTES = 900 * MIB;
 /** A request may write an eighth of the memory. */
 const MEMORY = ['640MiB', '192MiB', '192MiB'];
 
+/** That of each node, if any of them may hold the volume. */
+const STANDBY_MEMORY = '384MiB';
+
+/** The application runs the script in each request, so the scripts end when it fails over. */
+const APPLICATION = `
+const server = require('node:http').createServer(async (request, response) => {
+  const script = await require('node:stream/consumers').text(request);
+  const { execFile } = require('node:child_process');
+  execFile('bash', ['-ec', script], { cwd: 'data' }, (error, stdout, stderr) => {
+    response.statusCode = error === null ? 200 : 500;
+    response.end(stdout.trimEnd() + stderr);
+  });
+});
+server.listen(Number(process.env.PORT), '127.0.0.1', () => console.log('started'));
+`;
+
 const ANSWER_MS = 10_000;
+
+const SCRIPT_MS = 120_000;
 
 /** So many polls take a second. */
 const REST_POLLS = 10;
@@ -51,6 +70,13 @@ export interface SiteOptions {
   readonly third: 'voter' | 'witness';
   /** The release that `SMALL` runs until its first restart. */
   readonly smallRelease?: string;
+  /** Whether each machine with data can run the application. */
+  readonly hasStandbys?: boolean;
+}
+
+/** A node catches up if one copy fits above the mark of growth. */
+export function roomForCopy(mebibytes: number): number {
+  return (mebibytes + 64 + 8) * MIB;
 }
 
 /** The nodes and their disks. Each wait fails at once if a node has exited. */
@@ -58,21 +84,28 @@ export class SmallSite implements AsyncDisposable {
   readonly machines: Machines;
   /** The machines that have data. */
   readonly hosts: readonly number[];
+  /** The machines that can run the application. */
+  readonly #runners: readonly number[];
   readonly #script: string;
 
-  constructor(machines: Machines, script: string) {
+  constructor(machines: Machines, script: string, hasStandbys: boolean) {
     this.machines = machines;
     this.hosts = machines.hasWitness ? [HOLDER, SMALL] : ALL;
+    this.#runners = hasStandbys ? this.hosts : [HOLDER];
     this.#script = script;
   }
 
-  static async start({ third, smallRelease }: SiteOptions): Promise<SmallSite> {
+  static async start({
+    third,
+    smallRelease,
+    hasStandbys = false,
+  }: SiteOptions): Promise<SmallSite> {
     await using undo = new AsyncDisposableStack();
     const script = await scriptOf(process.env['RELEASE']);
     const smallScript = smallRelease === undefined ? script : await scriptOf(smallRelease);
     const machines = undo.use(await Machines.make(ALL.length));
     machines.hasWitness = third === 'witness';
-    const site = new SmallSite(machines, script);
+    const site = new SmallSite(machines, script, hasStandbys);
     for (const at of ALL) {
       run('mount', '--mkdir', '-t', 'tmpfs', '-o', `size=${DISK_BYTES}`, 'none', site.#diskOf(at));
       site.#start(at, at === SMALL ? smallScript : script);
@@ -111,6 +144,11 @@ export class SmallSite implements AsyncDisposable {
     }
   }
 
+  /** Like `leaveFree`, with a figure for each machine. */
+  leaveEach(freeMib: readonly number[]): void {
+    for (const [at, mebibytes] of freeMib.entries()) this.leaveFree(at, mebibytes * MIB);
+  }
+
   resize(at: number, bytes: number): void {
     run('mount', '-o', `remount,size=${bytes}`, this.#diskOf(at));
   }
@@ -123,11 +161,35 @@ export class SmallSite implements AsyncDisposable {
   /** Kills a node, and waits until it answers again. */
   async restart(at: number): Promise<void> {
     await this.machines.kill(at);
-    this.#start(at, this.#script);
+    this.revive(at);
+    await this.awaitAnswer(at);
+  }
+
+  /** Starts a node if it was killed. */
+  revive(at: number): void {
+    if (this.machines.programs[at] === null) this.#start(at, this.#script);
+  }
+
+  async awaitAnswer(at: number): Promise<void> {
     await this.poll(`the start of m${at}`, {
       ask: () => this.problemsOf(at),
       fits: (kinds) => kinds !== null,
     });
+  }
+
+  /** Runs a script in the volume, wherever the application is. The status 200 means success. */
+  async runScript(script: string): Promise<Answered> {
+    for (const at of this.#runners) {
+      const url = `http://127.0.0.1:${this.machines.applicationPort(at)}`;
+      const answer = await send(url, script, SCRIPT_MS);
+      if (!answer.text.includes('ECONNREFUSED')) return answer;
+    }
+    return { status: 0, text: 'The application does not run', code: '' };
+  }
+
+  async diskUse(at: number): Promise<DiskUse> {
+    const status = await this.#get<{ figures: NodeFigures }>(at, 'status');
+    return must(status?.figures.diskUse, () => `m${at} has no figures`);
   }
 
   /** Returns the kinds of a node's problems, or null if it does not answer. */
@@ -194,9 +256,11 @@ export class SmallSite implements AsyncDisposable {
   }
 
   #start(at: number, script: string): void {
-    const flags = ['--data', 'disk/node', `--memory=${MEMORY[at]}`];
+    const memory = this.#runners.length > 1 ? STANDBY_MEMORY : MEMORY[at];
+    const flags = ['--data', 'disk/node', `--memory=${memory}`];
+    const command = [process.execPath, '-e', APPLICATION];
     this.machines.scripts[at] = script;
-    if (at === HOLDER) this.machines.start(at, [...flags, ...VOLUME], IDLE);
+    if (this.#runners.includes(at)) this.machines.start(at, [...flags, ...VOLUME], command);
     else this.machines.start(at, flags, null);
   }
 
