@@ -56,14 +56,14 @@ class Follower {
     return fileBytes(this.disk, MAIN) / PAGE_BYTES;
   }
 
-  /** Applies all pages of an image, in several entries. Returns the index of the last. */
-  apply(image: number): number {
+  /** Applies every `step`th page of an image, in several entries. Returns the last index. */
+  apply(image: number, step: number = 1): number {
     const memory = new SharedArrayBuffer(2 * PAGE_BYTES);
     const body = new BodyWriter(memory);
     const pages = pagesOf(image);
     for (const [at, page] of pages.entries()) {
       new Uint8Array(memory).set(page, PAGE_BYTES);
-      body.add(at + 1, 0, 1);
+      if (at % step === 0) body.add(at + 1, 0, 1);
       if (at % ENTRY_PAGES === 0 || at === pages.length - 1)
         this.versions.apply(++this.#index, body.take());
     }
@@ -102,6 +102,14 @@ test('a checkpoint writes only those new pages that are still in memory', (t) =>
   assert.ok(reads.mock.callCount() < MEMORY_PAGES + pagesOf(IMAGE.empty).length);
   assert.equal(follower.main.tail.count, 0);
   follower.checkStored(IMAGE.filled);
+});
+
+test('new pages spill around the places that older versions have', () => {
+  const follower = new Follower();
+  follower.apply(IMAGE.filled, 3);
+  follower.checkVersion(follower.commit(IMAGE.changed), IMAGE.changed);
+  follower.save();
+  follower.checkStored(IMAGE.changed);
 });
 
 test('a power failure at any step of a checkpoint leaves the old state or the new one', () => {

@@ -344,9 +344,10 @@ export class Slots implements FrameHolder {
     for (const slot of sorted) {
       const page = this.pageIn(slot);
       if (page !== nextPage || run.length === RUN_PAGES) endRun();
-      if (tail.accepts(page)) run.push(slot);
+      const isAccepted = tail.accepts(page);
+      if (isAccepted) run.push(slot);
       else rest.push(slot);
-      nextPage = run.length > 0 ? page + 1 : 0;
+      nextPage = isAccepted ? page + 1 : 0;
     }
     endRun();
     return rest;
