@@ -286,7 +286,7 @@ test('MainFile.checkpoint() cuts no pages off a pinned version while the disk is
   const versions = new RecordedVersions([[], whole, whole.slice(0, 1)]);
   const main = openState(disk);
   save(main, versions, 1);
-  disk.capacityBytes = 50_000_000;
+  disk.capacityBytes = 30_000_000;
   const pin = versions.pin();
   assert.throws(() => save(main, versions, 2), { code: 'disk-full' });
   pin.release();

@@ -58,7 +58,7 @@ test('handoffCourseOf() slows writers for a voter that catches up, and for no ot
   assert.deepEqual(courseAt(556, 1700, false), { kind: 'keep' });
   assert.deepEqual(courseAt(255, 2001, true), { kind: 'slow', bytesPerMs: 64 });
   assert.deepEqual(courseAt(255, 2001, false), { kind: 'give up' });
-  assert.deepEqual(courseAt(79, 2177, true), { kind: 'give up' });
-  assert.deepEqual(courseAt(79, 8, false), { kind: 'keep' });
+  assert.deepEqual(courseAt(63, 2193, true), { kind: 'give up' });
+  assert.deepEqual(courseAt(63, 8, false), { kind: 'keep' });
   assert.deepEqual(courseAt(1e6, 1e5, false, 200_001), { kind: 'give up' });
 });

@@ -39,7 +39,7 @@ async function roundWith(sync: (scope: Scope) => Promise<void>): Promise<string[
       setImmediate(() => clock.advance(1000));
     },
   };
-  const node = { opened: { disks: { problem: null } }, host: { cluster: 'c' } };
+  const node = { opened: { disk: {}, disks: { problem: null } }, host: { cluster: 'c' } };
   const table = { readPairs: async () => new Map() };
   const parts = { agent, node, table, logger, scope } as unknown as LoadParts;
   const upkeep = new OwnFolderUpkeep(parts, {
