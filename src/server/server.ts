@@ -33,7 +33,7 @@ import { InFlight } from './common/in-flight.ts';
 import { hranaRoutes } from './hrana/routes.ts';
 import { HranaSockets, isWebSocket } from './hrana/sockets.ts';
 import { BodyBudget, UNCOUNTED_BYTES } from './http/body-budget.ts';
-import { BodyReader } from './http/body.ts';
+import { BodyReader, piecesOfBody } from './http/body.ts';
 import { answerClientError, endWith } from './http/client-error.ts';
 import { ConnectionTracker } from './http/connection-tracker.ts';
 import { refuse } from './http/error.ts';
@@ -391,7 +391,10 @@ export class HttpServer {
       acceptEncoding: headers['accept-encoding'] ?? '',
       trace: traceIn(request),
       response: answer,
-      body: { read: (then) => this.#bodies.read(request, then), pieces: () => request },
+      body: {
+        read: (then) => this.#bodies.read(request, then),
+        pieces: () => piecesOfBody(request),
+      },
     });
   }
 

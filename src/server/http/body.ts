@@ -120,6 +120,18 @@ class Reading {
   }
 }
 
+/**
+ * Streams a body of any size. If the caller stops early, the rest is discarded, so that the client
+ * gets the answer, and the connection can serve its next request.
+ */
+export async function* piecesOfBody(request: IncomingMessage): AsyncGenerator<Uint8Array> {
+  try {
+    yield* request.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>;
+  } finally {
+    request.resume();
+  }
+}
+
 /** Concatenates `chunks`. A single chunk is returned without copying. */
 export function joined(chunks: readonly Buffer[]): Buffer {
   const [first] = chunks;
