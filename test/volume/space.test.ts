@@ -98,12 +98,15 @@ test('an undo stays on a full disk, and gives way to a write without a refusal',
   assert.equal((await volume('create', 'other', '--from', machines.path(0, 'from'))).code, 0);
   assert.equal((await volume('drop', 'other')).code, 0);
   const follower = 1 - active;
+  const hasUndo = async (at: number) => (await metricOf(machines, at, 'history_bytes')) >= 40 * MIB;
+  for (const at of [active, follower])
+    await poll('the undo', async () => (await hasUndo(at)) || null);
   await leaveFree(machines, follower, 74);
   await run('head -c 2M /dev/urandom > fits');
-  assert.ok((await metricOf(machines, follower, 'history_bytes')) >= 40 * MIB);
+  assert.ok(await hasUndo(follower));
   await run('head -c 30M /dev/urandom > large');
-  assert.ok((await metricOf(machines, follower, 'history_bytes')) < 40 * MIB);
-  assert.ok((await metricOf(machines, active, 'history_bytes')) >= 40 * MIB);
+  assert.ok(!(await hasUndo(follower)));
+  assert.ok(await hasUndo(active));
 });
 
 test('files and volumes are deleted on a disk without a free byte', async () => {
