@@ -77,7 +77,8 @@ export async function refused(cluster: FaultCluster): Promise<void> {
     return isAcknowledged(tried) || isLeaderChanging ? null : tried;
   });
   assert.equal(answer.code, 'disk-full', answer.text);
-  assert.match(answer.text, /database or disk is full: .*disk of the leader is full\. Free some/);
+  // The followers may notice their full disks before the leader does.
+  assert.match(answer.text, /database or disk is full: .*(leader|whose disk) is full\. Free some/);
 }
 
 /** Transfers leadership to node `wanted`. Retries if the transfer is refused or times out. */

@@ -69,7 +69,7 @@ test('a witness stands in for a stopped standby', async () => {
       const { code, stdout } = await status();
       note(stdout);
       assert.notEqual(code, 0, stdout);
-      assert.match(stdout, /witness n3/);
+      assert.match(stdout, /the disk of n3 could not keep the missing writes/);
       await cluster.restart(site.standby);
       await untilHealthy(cluster);
       assert.equal((await status()).code, 0);

@@ -118,7 +118,7 @@ export const FAULTS: readonly Fault[] = [
     name: 'full disk',
     value: '1',
     outcome: 'refused',
-    cause: /the disk of the leader is full/,
+    cause: /the disk of (the leader|\S+) is full|whose disk is full/,
     timeoutMs: 3000,
     around: async ({ cluster, disks }, callAll) => {
       for (const disk of disks) disk.fill(8 * 1_048_576);
