@@ -5,6 +5,7 @@ import type { Cluster } from './cluster.ts';
 import { DATA, type Machine, type Running } from './machine.ts';
 import { idsIn } from './rows.ts';
 import { SHARED } from './sessions.ts';
+import type { States } from './states.ts';
 
 /** How long the cluster may take to repair itself, and to let idle databases sleep. */
 const REPAIR_MS = 60_000;
@@ -13,14 +14,18 @@ const REPAIR_MS = 60_000;
 const BROWSED_MOMENTS = 2;
 const BROWSED_MS = 300_000;
 
-/** Checks copies, files and sleep without any request. Then uses every database. */
-export async function checkAtRest(cluster: Cluster): Promise<void> {
+/**
+ * Checks copies, files and sleep without any request. Then uses every database. Give `states` if an
+ * application may still run.
+ */
+export async function checkAtRest(cluster: Cluster, states: States | null = null): Promise<void> {
   const { world } = cluster;
   const moments = world.plan.restores === undefined ? 0 : BROWSED_MOMENTS;
   const files = (): string | null => strayFiles(cluster, moments);
-  const looks = { copies: lackingCopy, files, sleep: wronglyAwake } as const;
+  const sleep = (): string | null => wronglyAwake(cluster, states);
+  const looks = { copies: lackingCopy, files, sleep } as const;
   const all = async (): Promise<string | null> =>
-    (await lackingCopy(cluster)) ?? files() ?? wronglyAwake(cluster);
+    (await lackingCopy(cluster)) ?? files() ?? sleep();
   if ((await world.eventually(REPAIR_MS, all)) !== null)
     for (const name of ['copies', 'files', 'sleep'] as const)
       world.violate(name, await looks[name](cluster));
@@ -106,8 +111,11 @@ function strayFiles(cluster: Cluster, moments: number): string | null {
   return null;
 }
 
-/** Only `main` and chains stay in memory, and for an hour the database of an abandoned session. */
-function wronglyAwake(cluster: Cluster): string | null {
+/**
+ * Only `main` and chains stay in memory, and for an hour the database of an abandoned session. So
+ * does one whose old pages a mount needs, because its application has yet to checkpoint its WAL.
+ */
+function wronglyAwake(cluster: Cluster, states: States | null): string | null {
   const hasSessions = cluster.world.plan.clients?.includes('temporary') === true;
   const kept = hasSessions ? ['main', SHARED] : ['main'];
   const busy = databasesOf(cluster).filter(
@@ -115,7 +123,10 @@ function wronglyAwake(cluster: Cluster): string | null {
   );
   for (const { id, running } of cluster.members) {
     const awake = running?.node.database.status().databasesAwake ?? 0;
-    if (awake > busy.length) return `${id} has ${awake} databases in memory, not ${busy.length}`;
+    if (running === null || awake <= busy.length) continue;
+    const machines = [...(states?.partsOf(running).node.machines.values() ?? [])];
+    const allowed = busy.length + machines.filter((one) => !one.oldVersions.isEmpty).length;
+    if (awake > allowed) return `${id} has ${awake} databases in memory, not ${allowed}`;
   }
   return null;
 }

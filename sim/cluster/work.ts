@@ -40,7 +40,7 @@ export async function tellWork(
   world.note('run', 'the faults end');
   await Promise.all([faults.repairAll(), working]);
   if (world.plan.teams !== undefined) await checkPlaced(cluster, states);
-  await checkAtRest(cluster);
+  await checkAtRest(cluster, states);
   if (world.phases.length > 0)
     world.violate('available', `still under way: ${world.phases.join()}`);
   for (const workload of workloads) await workload.check();

@@ -1,5 +1,6 @@
 /** Scripts in which the active node keeps the old pages of a large commit for the main file. */
 
+import { FREE_BYTES, MARGIN_BYTES } from '../../../src/base/disk/free-space.ts';
 import { assert, must } from '../../../src/base/pure/assert.ts';
 import { problemsOf } from '../../../src/base/pure/problems/list.ts';
 import type { DatabaseMachine } from '../../../src/database/machine/machine.ts';
@@ -45,7 +46,7 @@ export async function keepOldPages(scene: BlobScene): Promise<void> {
     scene,
     `${UPDATE}; DELETE FROM t WHERE rowid > 9; VACUUM`,
   );
-  disk.leave(60_000_000);
+  disk.leave(FREE_BYTES.writes + MARGIN_BYTES / 2);
   await scene.pause(LONG_MS);
   await expectSaved(false, 'A checkpoint has copied the old pages without room');
   const problems = problemsOf(scene.partsOf(active).logger).current();
