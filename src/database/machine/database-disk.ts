@@ -14,6 +14,7 @@ export function databaseDiskOf(account: DiskAccount, directory: string): Databas
       account.makeRoomFor(0);
       return leftBytes();
     },
+    freeBytes: () => account.freeBytes(directory),
     lackOf: (bytes) => {
       // A snapshot that is on its way keeps its room.
       const request = { work: 'new', bytes, markBytes: 0 } as const;

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 
 import { must } from '../../base/pure/assert.ts';
 import { clock, madeGroup, type TestGroup, TestNode } from './group.suite.ts';
+import { PageRoom } from './page-room.ts';
 
 const MIB = 2 ** 20;
 const COUNT = 'SELECT count(*) FROM t';
@@ -63,6 +64,16 @@ test('apply() takes a small transaction on a disk without a free byte', () => {
   group.commit();
   assert.equal(apply(group, node), true);
   assert.equal(node.value(COUNT), 1);
+});
+
+test('resume() lets a small transaction, which may be a deletion, take promised room', () => {
+  let freeBytes = 0;
+  const disk = { leftBytes: () => -MIB, lackOf: () => 10 * MIB, freeBytes: () => freeBytes };
+  const room = new PageRoom({ disk, memoryBytes: 2 * MIB });
+  room.becomeWaiting(0);
+  assert.equal(room.resume(), false);
+  freeBytes = 2 * MIB;
+  assert.equal(room.resume(), true);
 });
 
 test('checkpointBytes counts each changed page once, until a checkpoint has written it', () => {

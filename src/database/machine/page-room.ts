@@ -16,12 +16,17 @@ const LEFT_BYTES = 4_194_304;
 /** What a new transaction must leave free. It is more, so that equal disks all take it. */
 export const LEFT_BY_LEADER_BYTES: number = 2 * LEFT_BYTES;
 
+/** A small transaction that has failed is repeated with this much beside its pages. */
+const SMALL_MARGIN_BYTES = 1_048_576;
+
 /** What a database asks of its node's account. Each call measures the disk. */
 export interface DatabaseDisk {
   /** Returns the space that the checkpoints of all databases leave. It may be negative. */
   leftBytes(): number;
   /** Returns how much is missing for `bytes`. If history is in the way, its deletion begins. */
   lackOf(bytes: number): number;
+  /** Returns the free space, with the room that checkpoints and other work will need. */
+  freeBytes(): number;
 }
 
 /** What `PageRoom` uses of its database. */
@@ -36,7 +41,12 @@ type PageRoomState =
   /** The pages of the unfinished transaction were dropped. */
   | { readonly kind: 'skipping' }
   /** The state is that before a transaction which needs `neededBytes`. */
-  | { readonly kind: 'waiting'; readonly neededBytes: number; lackingBytes: number }
+  | {
+      readonly kind: 'waiting';
+      readonly neededBytes: number;
+      readonly isSmall: boolean;
+      lackingBytes: number;
+    }
   /** A snapshot has arrived, and the disk has no room to install it. */
   | { readonly kind: 'installing' };
 
@@ -73,10 +83,7 @@ export class PageRoom {
 
   /** Whether the unfinished transaction is large, and has taken room that checkpoints need. */
   isOverdrawn(): boolean {
-    const { disk, memoryBytes } = this.#parts;
-    const smallBytes = Math.min(SMALL_TRANSACTION_BYTES, memoryBytes);
-    if (this.#pages.count * PAGE_BYTES <= smallBytes) return false;
-    return disk.leftBytes() < LEFT_BYTES;
+    return !this.#isSmall && this.#parts.disk.leftBytes() < LEFT_BYTES;
   }
 
   /** Call it when a transaction has ended or was discarded, or a snapshot replaces the state. */
@@ -93,9 +100,10 @@ export class PageRoom {
   /** Call it at the beginning of the transaction. `logBytes` of its entries must be taken anew. */
   becomeWaiting(logBytes: number): void {
     const state = this.#state;
-    const pagesBytes = this.#pages.diskBytes + LEFT_BY_LEADER_BYTES;
+    const isSmall = logBytes === 0 && this.#isSmall;
+    const pagesBytes = this.#pages.diskBytes + (isSmall ? SMALL_MARGIN_BYTES : LEFT_BY_LEADER_BYTES);
     const neededBytes = logBytes + (state.kind === 'waiting' ? state.neededBytes : pagesBytes);
-    this.#state = { kind: 'waiting', neededBytes, lackingBytes: 0 };
+    this.#state = { kind: 'waiting', neededBytes, isSmall, lackingBytes: 0 };
     this.#pages.clear();
   }
 
@@ -107,9 +115,16 @@ export class PageRoom {
   resume(): boolean {
     const state = this.#state;
     if (state.kind !== 'waiting') return false;
-    state.lackingBytes = this.#parts.disk.lackOf(state.neededBytes);
+    const { disk } = this.#parts;
+    const fitsNow = state.isSmall && state.neededBytes <= disk.freeBytes();
+    state.lackingBytes = fitsNow ? 0 : disk.lackOf(state.neededBytes);
     if (state.lackingBytes > 0) return false;
     this.becomeApplying();
     return true;
+  }
+
+  get #isSmall(): boolean {
+    const smallBytes = Math.min(SMALL_TRANSACTION_BYTES, this.#parts.memoryBytes);
+    return this.#pages.count * PAGE_BYTES <= smallBytes;
   }
 }
