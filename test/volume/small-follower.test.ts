@@ -18,6 +18,9 @@ const LARGE_MIB = 100;
 
 const NO_COPY_BYTES = 70 * MIB;
 
+/** Small writes of this size in all outgrow `NO_COPY_BYTES` and the journal's reserve. */
+const FILLING_MIB = 130;
+
 const BEHIND = 'behind-for-room';
 
 test('a follower gets a commit on a volume in the room of one copy', async () => {
@@ -36,6 +39,21 @@ test('a follower without room for a request is no copy, until its disk holds one
   const usedBytes = site.usedBytes(SMALL);
   await leaveBehind(site, writer);
   site.resize(SMALL, usedBytes + roomForCopy(COMMIT_MIB));
+  await awaitHealing(site, writer);
+});
+
+test('a follower that its own data has filled gets the deletion, and has room again', async () => {
+  await using site = await SmallSite.start({ third: 'voter' });
+  const writer = await BulkWriter.start(site, 'sql');
+  assert.equal(await writer.run('CREATE TABLE filler (data)'), 'done');
+  site.leaveFree(SMALL, NO_COPY_BYTES);
+  for (let left = FILLING_MIB; left > 0; left--)
+    assert.equal(await writer.run(`INSERT INTO filler VALUES (randomblob(${MIB}))`), 'done');
+  assert.equal(await writer.commit(0), 'done');
+  await awaitReports(site, writer);
+  await site.restart(SMALL);
+  assert.equal(await writer.run('DROP TABLE filler'), 'done');
+  assert.equal(await writer.run('VACUUM'), 'done');
   await awaitHealing(site, writer);
 });
 

@@ -53,6 +53,16 @@ export const FULL_DISK_BUGS: Readonly<Record<string, Bug>> = {
     ' ?? fullVoters.reserveFor(group)',
     '',
   ]),
+  'full-disks: a full node waits for the log that has its deletions': bugOf('own-data', [
+    WAIT,
+    'snapshots.askForSmallerCopy();',
+    'return;',
+  ]),
+  'full-disks: a smaller copy must leave the mark of writes': bugOf('own-data', [
+    'replication/journal/transfer-room.ts',
+    'if (shrinks) ',
+    'if (false) ',
+  ]),
   'full-disks: pages take the room of their checkpoint': bugOf('unapplied-witness', [
     MACHINE,
     '|| !room.isOverdrawn()',

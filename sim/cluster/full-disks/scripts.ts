@@ -89,6 +89,30 @@ export async function fillMajority(scene: FullScene): Promise<void> {
   await scene.finish();
 }
 
+/** Small writes fill one follower. A deletion and `VACUUM` on the other nodes must free it too. */
+export async function fillFollower(scene: FullScene): Promise<void> {
+  const { orders, world, steps } = scene;
+  const { leader } = await prepare(scene, 'sql');
+  const small = followerOf(scene, leader);
+  const expectDone = async (statement: string): Promise<void> => {
+    if ((await orders.execute(leader, statement)) !== 'done')
+      world.violate('room', `${statement} fails, although a majority has room`);
+  };
+  await expectDone('CREATE TABLE filler (data)');
+  scene.diskOf(small).leave(LARGE_BYTES / 2);
+  for (let left = SMALL_WRITES_MAX; left > 0; left--) {
+    await expectDone(`INSERT INTO filler VALUES (randomblob(${SMALL_BYTES}))`);
+    await world.sleep(50);
+  }
+  await orders.writeRow(leader, 'request');
+  await expectBehind(scene, small);
+  if (steps.draw.pick([false, true])) await scene.restart([small]);
+  await expectDone('DROP TABLE filler');
+  await expectDone('VACUUM');
+  await scene.expectCatchUp(small);
+  await scene.finish();
+}
+
 /** The other program takes the room of the leader, or of all nodes, in the middle of a commit. */
 export async function takeRoomMidway(
   scene: FullScene,

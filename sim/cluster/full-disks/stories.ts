@@ -9,6 +9,7 @@ import type { PlanChanges, Story } from '../story.ts';
 import { fillAtRandom } from './random.ts';
 import { FullScene } from './scene.ts';
 import {
+  fillFollower,
   fillMajority,
   leaveFollowerBehind,
   loseLeaderMeanwhile,
@@ -22,6 +23,9 @@ const EXACT = 1;
 const HEAVY = 32;
 
 const WITNESSED: Partial<Plan> = { roles: [...voters(2), 'witness'] };
+
+/** The leader keeps all entries that a follower lacks, so it needs to send no snapshot. */
+const LONG_LOGS: Partial<Plan> = { trailingBytes: 8_000_000, missedBytesMax: 10_000_000 };
 
 const ROUTES = ['sql', 'volume'] as const;
 
@@ -55,6 +59,7 @@ export const FULL_DISK_STORIES: readonly Story[] = [
   ),
   storyOf('full-disks/lost-leader', HEAVY, loseLeaderMeanwhile),
   storyOf('full-disks/small-writes', HEAVY, fillMajority),
+  storyOf('full-disks/own-data', EXACT, fillFollower, LONG_LOGS),
   storyOf('full-disks/restart', EXACT, restartWithoutRoom),
 ];
 

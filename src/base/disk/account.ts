@@ -161,6 +161,11 @@ export class DiskAccount {
     requireBytes(bytes + LEFT_BYTES[work], this.availableBytes(path, work));
   }
 
+  /** Like `requireRoom`, for a deletion, which may pass all marks and take any promised room. */
+  requireRoomToDelete(path: string, bytes: number): void {
+    requireBytes(bytes, this.freeBytes(path));
+  }
+
   /** Keeps `new` work out of the room of the copies that `current` returns. */
   honor(current: () => readonly ClaimedRoom[]): Disposable {
     return addTo(this.#claims, current);

@@ -4,6 +4,7 @@ import type { Logger } from '../../base/pure/logger.ts';
 import type { Random } from '../../base/pure/prng.ts';
 import type { StartNotes } from '../journal/directory.ts';
 import type { SnapshotStore } from '../journal/snapshots.ts';
+import type { Loan } from '../journal/spares.ts';
 import type { Calls } from '../peer/calls.ts';
 import type { Transport } from '../peer/transport.ts';
 import type { Member } from '../raft/config.ts';
@@ -52,11 +53,12 @@ export interface NodeJournal {
   healed(group: GroupId, done: () => void): void;
   /** Discards the group's log. */
   forget(group: GroupId, done: () => void): void;
-  /** See `Journal` for these four. Without them, the journal always has room. */
+  /** See `Journal` for these five. Without them, the journal always has room. */
   readonly segmentBytes?: number;
   admits?(bytes: number, keptShare: number): boolean;
   giveUpAfter?(group: GroupId, index: Index, end: Position | null): void;
   shrink?(): void;
+  lendSpare?(loan: Loan): void;
 }
 
 /** What tells a data directory from its clones. */

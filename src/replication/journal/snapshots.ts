@@ -155,12 +155,13 @@ export class SnapshotStore {
   /**
    * Prepares to receive a snapshot from another node. If the snapshot is already stored, returns it
    * as `have`. Otherwise returns a partial file, whose `offset` tells the sender where to continue.
-   * Deletes the partial files of older snapshots.
+   * Deletes the partial files of older snapshots. For `shrinks`, see `isShrinking`.
    *
    * @throws {QuorliteError} `invalid-request` if the offer is malformed, `disk`, `disk-full`
    */
   receive(
     offer: SnapshotOffer,
+    shrinks = false,
   ): { readonly have: Snapshot } | { readonly have: null; readonly partial: PartialSnapshot } {
     if (!isOffer(offer)) {
       throw new QuorliteError(
@@ -173,7 +174,7 @@ export class SnapshotStore {
     const known = this.#partials.get(partNameOf(offer));
     if (known !== undefined) {
       known.offer = offer;
-      if (known.failure === null) return { have: null, partial: this.#room.keep(known) };
+      if (known.failure === null) return { have: null, partial: this.#room.keep(known, shrinks) };
       // An earlier sync of the partly received file failed. Delete the file and throw that error.
       // The sender's next attempt then starts from the beginning.
       known.discard();
@@ -184,10 +185,10 @@ export class SnapshotStore {
     // Delete obsolete partial files first, because each may be as large as the database.
     this.discardPartials(offer.group, offer.position.index);
     this.discardForeignPartials(path);
-    if (!this.#disk.exists(path)) this.#room.require(offer);
+    if (!this.#disk.exists(path)) this.#room.require(offer, shrinks);
     const partial = new PartialSnapshot({ disk: this.#disk, path, offer });
     this.#partials.set(partNameOf(offer), partial);
-    return { have: null, partial: this.#room.keep(partial) };
+    return { have: null, partial: this.#room.keep(partial, shrinks) };
   }
 
   /** Reads a part of a group's basis, or else its predecessor's. Returns null if it cannot. */

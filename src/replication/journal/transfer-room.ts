@@ -11,6 +11,17 @@ export const SILENCE_MS = 30_000;
 /** A transfer looks at the disk again after this many bytes. */
 const CHECK_EVERY_BYTES = 8 * 1024 * 1024;
 
+/** A snapshot of up to this size is tried on a full disk, as a small transaction is. */
+const SMALL_SNAPSHOT_BYTES = 1_048_576;
+
+/**
+ * Whether a snapshot may be the way out of a full disk, and so needs only its own size. It brings
+ * the deletions that the log has behind writes which do not fit.
+ */
+export function isShrinking(snapshotBytes: number, stateBytes: number): boolean {
+  return stateBytes > 0 && snapshotBytes <= Math.max(SMALL_SNAPSHOT_BYTES, stateBytes / 2);
+}
+
 interface Transfer {
   readonly partial: PartialSnapshot;
   readonly checkedOffset: number;
@@ -33,20 +44,21 @@ export class TransferRoom implements Disposable {
   }
 
   /** Ends the room of the group's earlier transfer. @throws {QuorliteError} `disk-full` */
-  require({ group, size }: Pick<SnapshotOffer, 'group' | 'size'>): void {
+  require({ group, size }: Pick<SnapshotOffer, 'group' | 'size'>, shrinks: boolean): void {
     this.#transfers.delete(group);
-    this.#account.requireRoom(this.#directory, size, 'copy');
+    if (shrinks) this.#account.requireRoomToDelete(this.#directory, size);
+    else this.#account.requireRoom(this.#directory, size, 'copy');
   }
 
   /** Call it before each chunk. Returns `partial`. @throws {QuorliteError} `disk-full` */
-  keep(partial: PartialSnapshot): PartialSnapshot {
+  keep(partial: PartialSnapshot, shrinks: boolean): PartialSnapshot {
     const { group } = partial.offer;
     const known = this.#transfers.get(group);
     const heardAt = this.#clock.now();
     const isKept = known?.partial === partial && this.#isRunning(known);
     if (isKept && partial.offset < known.checkedOffset + CHECK_EVERY_BYTES) known.heardAt = heardAt;
     else if (partial.missingBytes > 0) {
-      this.require({ group, size: partial.missingBytes });
+      this.require({ group, size: partial.missingBytes }, shrinks);
       this.#transfers.set(group, { partial, checkedOffset: partial.offset, heardAt });
     }
     return partial;

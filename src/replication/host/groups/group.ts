@@ -84,6 +84,7 @@ export class Group {
       replica: this.replica,
       machine,
       store: ports.snapshots,
+      journal: ports.journal,
       calls: ports.calls,
       entryBlobs: () => {
         const all = ports.entryBlobs?.();
@@ -126,7 +127,7 @@ export class Group {
       ...ports,
       self: options.id,
       replica: this.replica,
-      askForCopy: (index) => this.#snapshots.askForCopy(index),
+      snapshots: this.#snapshots,
       fatal: (error) => events.fatal(error),
     });
   }

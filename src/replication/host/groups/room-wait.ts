@@ -6,6 +6,9 @@
  * That is safe only if a majority of the other voters has applied more than the replica has, and
  * all that its log holds. Of several replicas that give up, the one that has applied the most then
  * relies on none of the others. A witness does not count, because it may have dropped the entries.
+ *
+ * The log has deletions only behind the writes that do not fit. So a replica that has given up
+ * nothing asks for a snapshot too, which the leader sends if its state has become the smaller one.
  */
 
 import { NO_BYTES } from '../../../base/pure/bytes.ts';
@@ -19,6 +22,7 @@ import type { Replica } from '../../replica/replica.ts';
 import { TOPIC } from '../../replica/topics.ts';
 import type { NodePorts } from '../node-ports.ts';
 import { decodePong } from '../pong.ts';
+import type { SnapshotTraffic } from '../snapshots/snapshot-traffic.ts';
 
 const LOOK_MS = 250;
 
@@ -38,8 +42,7 @@ export interface RoomWaitParts extends Pick<
 > {
   readonly self: NodeId;
   readonly replica: Replica;
-  /** Asks the leader for a snapshot that has at least the entry `index`. */
-  readonly askForCopy: (index: Index) => void;
+  readonly snapshots: Pick<SnapshotTraffic, 'askForCopy' | 'askForSmallerCopy'>;
   readonly fatal: (error: Error) => void;
 }
 
@@ -71,7 +74,7 @@ export class RoomWait {
   }
 
   #look(): void {
-    const { clock, replica, journal, stateGuard, fatal } = this.#parts;
+    const { clock, replica, journal, snapshots, stateGuard, fatal } = this.#parts;
     const now = clock.now();
     try {
       if (now >= this.#retryAt) replica.room.retry();
@@ -86,8 +89,9 @@ export class RoomWait {
     else this.#giveUpIfSafe();
     if (now < this.#askAt) return;
     this.#askAt = now + ASK_MS;
-    if (this.#hasGivenUp) this.#parts.askForCopy(replica.applied + 1);
-    else if (this.#mayGiveUp) this.#askVoters();
+    if (this.#hasGivenUp) return snapshots.askForCopy(replica.applied + 1);
+    if (this.#mayGiveUp) this.#askVoters();
+    if (replica.room.isShort && !replica.isChain) snapshots.askForSmallerCopy();
   }
 
   get #mayGiveUp(): boolean {

@@ -6,6 +6,8 @@ import type { Scope } from '../../../base/system/scope.ts';
 import type { PartialSnapshot } from '../../journal/partial-snapshot.ts';
 import type { Snapshot, SnapshotOffer } from '../../journal/snapshot-file.ts';
 import type { SnapshotStore } from '../../journal/snapshots.ts';
+import type { Loan } from '../../journal/spares.ts';
+import { isShrinking } from '../../journal/transfer-room.ts';
 import type { SnapshotMark } from '../../raft/effects.ts';
 import type { Index } from '../../raft/entry.ts';
 import type { WitnessSnapshots } from '../handoff/snapshots.ts';
@@ -23,6 +25,8 @@ export interface IntakePort {
   repairing(): boolean;
   /** Returns the index of the last applied entry that may have changed the state. */
   applied(): Index;
+  /** Returns the size of the state that a snapshot would replace, or 0. */
+  stateBytes(): number;
   /** Requests a newer snapshot, because the offered one is older than the local state. */
   tooOld(): void;
   /** See `EntryBlobs.fetchForSnapshot`. Returns null if the group has no blobs. */
@@ -30,6 +34,8 @@ export interface IntakePort {
   /** See `StateGuard.beforeSnapshot` and `StateGuard.onNoRoom`. */
   keepOldState(): Promise<Disposable> | null;
   onNoRoom(): void;
+  /** See `Spares.lend`. */
+  borrow(loan: Loan): void;
   /** Deletes the snapshots that were received. */
   discard(): void;
   /** Installs the snapshot; calls `done` once the state machine has loaded it. */
@@ -45,6 +51,8 @@ export class SnapshotReceiver {
   readonly #fetch: EntryBlobFetch;
   readonly #witness: WitnessSnapshots | null;
   #finishing = false;
+  /** What the latest offer may borrow from the journal. Null unless it `isShrinking`. */
+  #loan: Loan | null = null;
 
   constructor(options: {
     readonly group: GroupId;
@@ -104,7 +112,10 @@ export class SnapshotReceiver {
   }
 
   #take(piece: SnapshotPiece, answer: (answer: SnapshotAnswer) => void): void {
-    const received = this.#store.receive(this.#offer(piece));
+    const stateBytes = this.#port.stateBytes();
+    const shrinks = isShrinking(piece.size, stateBytes);
+    this.#loan = shrinks ? { neededBytes: piece.size, freedBytes: stateBytes - piece.size } : null;
+    const received = this.#store.receive(this.#offer(piece), shrinks);
     if (received.have !== null) {
       this.#verify(received.have, piece.mark, answer);
       return;
@@ -174,7 +185,10 @@ export class SnapshotReceiver {
   }
 
   #fail(cause: unknown, answer: AnswerPiece): void {
-    if (hasCode(cause, 'disk-full')) this.#port.onNoRoom();
+    if (hasCode(cause, 'disk-full')) {
+      this.#port.onNoRoom();
+      if (this.#loan !== null) this.#port.borrow(this.#loan);
+    }
     this.#refuse(messageOf(cause), answer);
   }
 

@@ -19,7 +19,7 @@ import type { EntryBlobs } from '../entry-blobs.ts';
 import type { Handoff } from '../handoff/handoff.ts';
 import { HandoffSender } from '../handoff/sender.ts';
 import { snapshotForWitness, WitnessSnapshots } from '../handoff/snapshots.ts';
-import { CLUSTER_GROUP, isWitness } from '../node-ports.ts';
+import { CLUSTER_GROUP, isWitness, type NodeJournal } from '../node-ports.ts';
 import type { StateGuard } from '../state-guard.ts';
 import { CatchUp } from './catch-up.ts';
 import { SnapshotReceiver } from './snapshot-receiver.ts';
@@ -38,6 +38,8 @@ const NO_HASH = '0'.repeat(64);
 /** Sends and receives the snapshots of a group. */
 export class SnapshotTraffic {
   readonly #replica: Replica;
+  readonly #machine: Pick<Machine, 'bytes'>;
+  readonly #journal: Pick<NodeJournal, 'lendSpare'> | undefined;
   readonly #source: SnapshotSource;
   readonly #store: SnapshotStore;
   readonly #calls: Calls;
@@ -60,6 +62,7 @@ export class SnapshotTraffic {
     readonly replica: Replica;
     readonly machine: Machine;
     readonly store: SnapshotStore;
+    readonly journal?: Pick<NodeJournal, 'lendSpare'>;
     readonly calls: Calls;
     /** Returns null if the group has no blobs. */
     readonly entryBlobs: () => EntryBlobs | null;
@@ -79,6 +82,8 @@ export class SnapshotTraffic {
     readonly onUnusable: (error: QuorliteError) => void;
   }) {
     this.#replica = options.replica;
+    this.#machine = options.machine;
+    this.#journal = options.journal;
     this.#group = options.replica.group;
     this.#scope = new Scope(options);
     this.#source = new SnapshotSource({ ...options, scope: this.#scope });
@@ -154,15 +159,28 @@ export class SnapshotTraffic {
 
   /** Asks the leader for a snapshot that has at least the entry `index`. */
   askForCopy(index: Index): void {
-    const { leader } = this.#replica.leadership;
-    if (leader === null || this.#replica.isLeader) return;
-    const body = new ByteWriter(8).u53(index).copy();
-    const question = { group: this.#group, topic: TOPIC.copy, body, timeoutMs: ASK_MS };
-    this.#calls.call(leader, question, () => {});
+    this.#askLeader(new ByteWriter(8).u53(index).copy());
+  }
+
+  /** Asks for a snapshot beyond the end of the log, if the leader's state is the smaller one. */
+  askForSmallerCopy(): void {
+    const index = this.#replica.core.last + 1;
+    this.#askLeader(new ByteWriter(16).u53(index).u53(this.#stateBytes).copy());
   }
 
   close(): void {
     this.#scope.stop();
+  }
+
+  get #stateBytes(): number {
+    return this.#machine.bytes ?? 0;
+  }
+
+  #askLeader(body: Uint8Array): void {
+    const { leader } = this.#replica.leadership;
+    if (leader === null || this.#replica.isLeader) return;
+    const question = { group: this.#group, topic: TOPIC.copy, body, timeoutMs: ASK_MS };
+    this.#calls.call(leader, question, () => {});
   }
 
   #sendToWitness(request: SnapshotRequest): void {
@@ -215,7 +233,8 @@ export class SnapshotTraffic {
   #onCopyAsked(from: NodeId, body: Uint8Array, answer: Answer): void {
     const reader = new ByteReader(body);
     const index = reader.u53();
-    const mayProvide = this.#replica.isLeader && this.#witness === null;
+    const isSmallEnough = reader.left === 0 || this.#stateBytes < reader.u53();
+    const mayProvide = this.#replica.isLeader && this.#witness === null && isSmallEnough;
     if (reader.failed || !mayProvide || this.#replica.applied < index) {
       answer('not-leader: This node cannot provide the requested snapshot', NO_BYTES);
       return;
@@ -277,6 +296,7 @@ export class SnapshotTraffic {
         commit: () => this.#replica.core.commit,
         repairing: () => this.#replica.damaged,
         applied: () => this.#lastCommand(),
+        stateBytes: () => this.#stateBytes,
         tooOld: () => {
           // The leader offered a snapshot that is older than this node's database. The leader
           // cannot detect that, because it tracks only this node's log. Ask for a newer snapshot,
@@ -294,6 +314,7 @@ export class SnapshotTraffic {
           this.#replica.room.onRefusal();
           this.#stateGuard?.().onNoRoom(this.#group);
         },
+        borrow: (loan) => this.#journal?.lendSpare?.(loan),
         discard: () => this.#prune(Infinity),
         install: (mark, path, done) => {
           this.#install(mark, path, done);
