@@ -17,6 +17,11 @@ const LARGE_BYTES = 2_600_000;
 const SMALL_BYTES = 15_000;
 const SMALL_WRITES_MAX = 200;
 
+/** The room for a database of a few pages. It is less than a file of the journal. */
+const SMALL_COPY_BYTES = 50_000;
+
+const OFFER_MS = 15_000;
+
 /** A large commit is ready to begin on the machine that leads its database. */
 interface Prepared {
   readonly leader: Machine;
@@ -89,7 +94,7 @@ export async function fillMajority(scene: FullScene): Promise<void> {
   await scene.finish();
 }
 
-/** Small writes fill one follower. A deletion and `VACUUM` on the other nodes must free it too. */
+/** Small writes fill one follower. After a deletion and `VACUUM`, it needs only the new size. */
 export async function fillFollower(scene: FullScene): Promise<void> {
   const { orders, world, steps } = scene;
   const { leader } = await prepare(scene, 'sql');
@@ -109,6 +114,9 @@ export async function fillFollower(scene: FullScene): Promise<void> {
   if (steps.draw.pick([false, true])) await scene.restart([small]);
   await expectDone('DROP TABLE filler');
   await expectDone('VACUUM');
+  // The leader offers an earlier, large snapshot for some seconds.
+  await world.sleep(OFFER_MS);
+  scene.diskOf(small).leave(SMALL_COPY_BYTES);
   await scene.expectCatchUp(small);
   await scene.finish();
 }

@@ -9,6 +9,8 @@ import type { SnapshotStore } from '../../journal/snapshots.ts';
 import { type IntakePort, SnapshotReceiver } from './snapshot-receiver.ts';
 import type { SnapshotPiece } from './snapshot-wire.ts';
 
+const SNAPSHOT_BYTES = 4_000_000;
+
 /** A store that has all of the offered snapshot already. */
 const STORE = {
   receive: () => ({ have: { path: 'snapshot' } }),
@@ -37,7 +39,7 @@ function offer(scope: Scope, events: string[], given: Partial<IntakePort>): Prom
       ...given,
     };
     const receiver = new SnapshotReceiver({ group: 1, store: STORE, port, scope, witness: null });
-    receiver.onPiece({ mark: { index: 10 } } as SnapshotPiece, ({ kind }) => end(kind));
+    receiver.onPiece({ mark: { index: 10 }, size: SNAPSHOT_BYTES } as SnapshotPiece, ({ kind }) => end(kind));
   });
 }
 
@@ -53,6 +55,16 @@ for (const step of ['fetchEntryBlobs', 'keepOldState'] as const)
     await offer(scope, events, { [step]: () => Promise.reject(full) });
     assert.deepEqual(events, ['discarded', 'no room', 'refused']);
   });
+
+test('SnapshotReceiver borrows room only for a snapshot that halves the state', async () => {
+  using scope = newScope();
+  const keepOldState = () => Promise.reject(new QuorliteError('disk-full', 'the disk is full'));
+  for (const factor of [1.9, 2]) {
+    const events: string[] = [];
+    await offer(scope, events, { keepOldState, stateBytes: () => factor * SNAPSHOT_BYTES });
+    assert.equal(events.includes('borrowed'), factor === 2);
+  }
+});
 
 test('SnapshotReceiver frees a snapshot that the log passes meanwhile', async () => {
   using scope = newScope();
