@@ -210,3 +210,16 @@ test('DataDirectory.open() reports an unreadable identity file as a disk error',
   disk.fault = ({ operation }) => (operation === 'read' ? 'disk' : null);
   assert.throws(() => DataDirectory.open(optionsOn(disk)), { code: 'disk' });
 });
+
+test('leaveCluster() takes the room for its note from the databases if the disk is full', () => {
+  const disk = new MemoryDisk();
+  const directory = DataDirectory.open(optionsOn(disk));
+  directory.setCluster(CLUSTER);
+  for (const group of [0, 1])
+    replaceFile(disk, `${directory.databasePath(group)}/main.db`, new Uint8Array(4096));
+  disk.capacityBytes = 2 * 4096 + disk.readAll('/data/quorlite.json').length;
+  directory.leaveCluster(['b:1']);
+  assert.deepEqual(directory.groups, [0]);
+  const next = DataDirectory.open(optionsOn(disk));
+  assert.deepEqual([next.cluster, next.groups, next.rejoin], [null, [], ['b:1']]);
+});

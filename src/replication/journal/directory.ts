@@ -3,7 +3,7 @@ import { readWhatIsLeft } from '../../base/disk/read-part.ts';
 import { parentOf, replaceFile } from '../../base/disk/replace-file.ts';
 import { directorySynced, type Task } from '../../base/disk/task.ts';
 import { decodeText, encodeText } from '../../base/pure/bytes.ts';
-import { QuorliteError } from '../../base/pure/errors.ts';
+import { hasCode, QuorliteError } from '../../base/pure/errors.ts';
 import type { Address, ClusterId, GroupId, Incarnation, NodeId } from '../../base/pure/ids.ts';
 import { hexadecimal, type Random } from '../../base/pure/prng.ts';
 import { isError } from '../../base/pure/realms.ts';
@@ -255,12 +255,17 @@ export class DataDirectory {
     this.changeCluster(cluster, []);
   }
 
-  /**
-   * Records that the node has left its cluster. The next start deletes its data but keeps the
-   * addresses of the other members, for rejoining.
-   */
+  /** Records that the node has left. The next start deletes its data, and rejoins at `others`. */
   leaveCluster(others: readonly Address[]): void {
-    this.#update({ hasLeft: true, rejoin: others });
+    const fields = { hasLeft: true, rejoin: others };
+    try {
+      this.#update(fields);
+    } catch (error) {
+      if (!hasCode(error, 'disk-full')) throw error;
+      // The catalog in group 0 stays, so that the node learns of its removal again after a crash.
+      for (const group of this.groups) if (group !== 0) this.removeDatabase(group);
+      this.#update(fields);
+    }
   }
 
   /** Replaces the recorded cluster id. Members of the previous cluster then reject this node. */
