@@ -55,7 +55,12 @@ export async function readCatalog<M extends Machine, T>(
   }
 }
 
-/** Applies all entries of a group's log, committed or not. Returns why it cannot, or null. */
+/**
+ * Applies all entries of a group's log, committed or not. Returns the damage that prevents that, or
+ * null.
+ *
+ * @throws {QuorliteError} `disk`, `disk-full`
+ */
 export async function applyLog(
   machine: Machine,
   { storage, snapshots }: StoredNode,
@@ -66,14 +71,18 @@ export async function applyLog(
   const { restored, unfinished, lost } = start;
   if (lost !== null) return lost;
   if (unfinished !== null) {
-    await new Promise((resolve) => {
+    await new Promise((resolve, reject) => {
+      machine.onFatal = reject;
       machine.restore(fileOf(unfinished.path), resolve);
     });
   }
   const entries = restored.entries.filter(({ index }) => index > machine.applied);
   const through = entries.at(-1)?.index ?? machine.applied;
   const normal = entries.filter(({ kind }) => kind === 'normal');
-  return machine.apply(normal, through) ? null : DAMAGED_PAGE;
+  return await new Promise((resolve, reject) => {
+    machine.onFatal = reject;
+    resolve(machine.apply(normal, through) ? null : DAMAGED_PAGE);
+  });
 }
 
 /** Returns the damage that `applyLog` would meet, or null. The machine must then be closed. */

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { MemoryDisk } from '../../base/disk/memory-disk.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { silentLogger } from '../../base/pure/logger.ts';
 import { ManualClock } from '../../base/pure/manual-clock.ts';
@@ -12,13 +13,15 @@ import { SnapshotStore } from '../journal/snapshots.ts';
 import { helloOf } from '../peer/transport.suite.ts';
 import { EMPTY_CONFIG } from '../raft/config-codec.ts';
 import { memberOf } from '../raft/testing/cluster.suite.ts';
+import { IdleMachine } from '../replica/machine.suite.ts';
+import type { Machine } from '../replica/machine.ts';
 import type { Replica } from '../replica/replica.ts';
 import { SECOND, TestCluster } from './cluster.suite.ts';
 import { membersIn } from './groups/hosted-group.ts';
 import { foundingWrite } from './membership/founding.ts';
 import { CLUSTER_GROUP } from './node-ports.ts';
 import { openStorage } from './open-storage.ts';
-import type { StoredNode } from './read-catalog.ts';
+import { applyLog, type StoredNode } from './read-catalog.ts';
 import { examineGroup, makeClusterAlone } from './recover.ts';
 
 const OLD_CLUSTER = 'c'.repeat(32);
@@ -218,4 +221,17 @@ test('makeClusterAlone() cancels an unfinished removal of this node', async () =
   await recover(disk);
   const { storage } = openDisk(disk);
   for (const group of GROUPS) assert.equal(membersIn(storage.restored(group))[0]?.role, 'voter');
+});
+
+test('applyLog() tells a full disk from a damaged page', async () => {
+  const stored = openDisk(diskOfMember());
+  const machine: Machine = new IdleMachine(0);
+  machine.apply = () => false;
+  assert.match(String(await applyLog(machine, stored, SECOND)), /damaged/);
+  machine.apply = () => {
+    machine.onFatal(new QuorliteError('disk-full', 'no space is left'));
+    return false;
+  };
+  await assert.rejects(applyLog(machine, stored, SECOND), { code: 'disk-full' });
+  stored.storage.journal.close();
 });
