@@ -6,6 +6,7 @@ import { test, type TestContext } from 'node:test';
 import timers from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 
+import { QuorliteError } from '../../base/pure/errors.ts';
 import { numbered } from '../../cluster/archive/encrypted-store.ts';
 import { appendStep, beginLog } from '../../cluster/archive/log.suite.ts';
 import { openStore } from '../../cluster/archive/open-store.ts';
@@ -33,11 +34,11 @@ async function recentArchive(t: TestContext) {
     syncBuiltinESMExports();
     fs.rmSync(folder, { recursive: true });
   });
-  const check = async (cluster: string): Promise<string> => {
+  const check = async (cluster: string, planner = PLANNER): Promise<string> => {
     const survived = { cluster, logs: {}, newestId: 0, catalogMs: 0, usersHash: hashOfUsers([]) };
     const survivedFor = (_writer: string | null) => survived;
     const survivor = { archivePlace: `file://${folder}`, survivedFor } as Survivor;
-    const found = await checkArchive(survivor, PLANNER, {
+    const found = await checkArchive(survivor, planner, {
       archive: null,
       archiveKey: null,
     } as RecoverOptions);
@@ -60,4 +61,10 @@ test("checkArchive() does not vouch for another cluster's archive, or a damaged 
   await write();
   fs.truncateSync(`${folder}/${numbered('log', 2)}`, 10);
   assert.match(await check('c'), /log\/0+2 is truncated/);
+});
+
+test('checkArchive() does not take a full disk for an unreadable archive', async (t) => {
+  const { check } = await recentArchive(t);
+  const withArchive = () => Promise.reject(new QuorliteError('disk-full', 'no space is left'));
+  await assert.rejects(check('c', { withArchive }), /the comparison with the archive needs room/);
 });

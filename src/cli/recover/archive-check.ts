@@ -79,8 +79,16 @@ export async function checkArchive(
     return { kind: 'compared', url, writtenMs: manifest.timeMs, isGrowing, planned };
   } catch (error) {
     if (!(error instanceof QuorliteError)) throw error;
+    if (error.code === 'disk-full') throw withoutRoom(error);
     return { kind: 'unchecked', url, reason: messageOf(error) };
   } finally {
     requests.abort();
   }
+}
+
+/** An archive that counted as unreadable would make the operator give it up. */
+function withoutRoom(cause: QuorliteError): QuorliteError {
+  const text = 'Cannot recover this node: the comparison with the archive needs room';
+  const remedy = 'Free some space. Nothing has changed';
+  return new QuorliteError('disk-full', `${text}: ${cause.message}. ${remedy}`, { cause });
 }

@@ -12,6 +12,7 @@ import { below, type Random } from '../../base/pure/prng.ts';
 import { problemsOf } from '../../base/pure/problems/list.ts';
 import { isError } from '../../base/pure/realms.ts';
 import { sh } from '../../base/pure/sh.ts';
+import { restoreWhenRoom } from '../../base/system/restore-room.ts';
 import type { VolumeBlobs } from '../../database/blobs/volume-blobs.ts';
 import { LATEST, type Moment, momentText } from '../../database/history/moment.ts';
 import type { PageFile } from '../../database/history/page-file.ts';
@@ -103,7 +104,7 @@ export class ClusterRestore {
     this.#parts = parts;
     this.#source = source;
     parts.reconciler.restore = (name) =>
-      this.#fill(name).catch((error: unknown) => {
+      restoreWhenRoom(parts.scope, () => this.#fill(name)).catch((error: unknown) => {
         if (!isPassing(error)) this.#failure ??= QuorliteError.from(error, 'disk');
         throw error;
       });
@@ -128,7 +129,7 @@ export class ClusterRestore {
         throw this.#failure;
       }
       try {
-        if (agent.knowsUsers && (await this.#advance())) return;
+        if (agent.knowsUsers && (await restoreWhenRoom(scope, () => this.#advance()))) return;
       } catch (error) {
         if (!isPassing(error)) throw error;
         logger.info?.('The restore has to wait', { reason: messageOf(error) });
@@ -242,7 +243,7 @@ export class ClusterRestore {
   /** Reads the archive once. A restore that has begun keeps its time. */
   async #find({ at }: Notes): Promise<Found> {
     const moment = at === undefined ? this.#source.moment : { ...LATEST, clockMs: Number(at) };
-    this.#found ??= this.#read(moment);
+    this.#found ??= restoreWhenRoom(this.#parts.scope, () => this.#read(moment));
     const found = await this.#found;
     if (this.#hasReported) return found;
     for (const loss of found.losses) await reportRestoreLoss(this.#parts, loss);
@@ -290,7 +291,7 @@ export class ClusterRestore {
   async #fill(name: string): Promise<void> {
     const parts = this.#parts;
     const { agent, node, table, logger } = parts;
-    if (node.isWitness) throw moved();
+    if (node.isWitness || !node.isLeader) throw moved();
     const { reader, databases } = await this.#find(await readNotes(table));
     await explained(`Cannot restore ${name} from ${this.#source.access.store.place}`, async () => {
       const choice = databases.get(name);
@@ -303,7 +304,9 @@ export class ClusterRestore {
         const unread = [...databases].filter(
           ([one]) => one !== name && agent.catalog.planned.has(one),
         );
-        this.#refusal ??= refusalOfLosses(source, [loss], unread);
+        this.#refusal ??= restoreWhenRoom(parts.scope, () =>
+          refusalOfLosses(source, [loss], unread),
+        );
         throw await this.#refusal;
       }
       using _pages = state?.pages;

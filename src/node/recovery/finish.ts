@@ -5,7 +5,8 @@
  */
 
 import { must } from '../../base/pure/assert.ts';
-import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { hasCode, messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { restoreWhenRoom } from '../../base/system/restore-room.ts';
 import type { Access } from '../../cluster/archive/encrypted-store.ts';
 import { lastWritten } from '../../cluster/archive/manifest.ts';
 import { isPassing } from '../../cluster/archive/restore-cluster.ts';
@@ -60,10 +61,12 @@ export async function finishRecovery(
     logger.info?.('The end of the recovery has to wait', { reason: messageOf(error) });
     return true;
   };
+  const insist = (step: () => Promise<void>): Promise<void> =>
+    scope.retry(BACKOFF, waits, () => restoreWhenRoom(scope, step));
   try {
-    const archive = await openCompared(parts, access);
-    await scope.retry(BACKOFF, waits, () => attempt(parts, archive));
-    await scope.retry(BACKOFF, waits, () => markVolumesUsed(parts));
+    const archive = await restoreWhenRoom(scope, () => openCompared(parts, access));
+    await insist(() => attempt(parts, archive));
+    await insist(() => markVolumesUsed(parts));
   } catch (cause) {
     if (!(cause instanceof QuorliteError)) throw cause;
     const text =
@@ -100,6 +103,8 @@ async function openCompared(
     archive = { ...source, comparison: await comparisonWith(parts, source) };
   } catch (error) {
     if (survived.archive === 'required' || !(error instanceof QuorliteError)) throw error;
+    // The archive is readable, and only this node lacks room.
+    if (hasCode(error, 'disk-full')) throw error;
     const text = 'The recovery goes on without the archive, which may have newer data';
     await reportLoss(parts, `${text}: ${error.message}`);
     return null;

@@ -1,7 +1,8 @@
-import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
+import { hasCode, messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import type { ClusterId } from '../../../base/pure/ids.ts';
 import { hexadecimal, type Random } from '../../../base/pure/prng.ts';
 import { problemsOf } from '../../../base/pure/problems/list.ts';
+import { restoreWhenRoom } from '../../../base/system/restore-room.ts';
 import type { Scope } from '../../../base/system/scope.ts';
 import type { Member } from '../../raft/config.ts';
 import type { Write } from '../../raft/effects.ts';
@@ -20,6 +21,9 @@ import { foundedGroup, foundingWrite, foundingWriteOfOne } from './founding.ts';
 import type { JoinPlan } from './join-plan.ts';
 import { Joiner } from './joiner.ts';
 
+/** The pause between two attempts to record the cluster on a full disk. */
+const FULL_RETRY_MS = 250;
+
 /** What `Entrance` needs from its node. */
 export interface EntranceParts {
   readonly options: NodeHostOptions;
@@ -27,7 +31,7 @@ export interface EntranceParts {
   readonly scope: Scope;
   readonly contacts: Contacts;
   readonly self: () => Member;
-  /** Records durably that the node belongs to `cluster`. */
+  /** Records durably that the node belongs to `cluster`. @throws {QuorliteError} */
   readonly belongTo: (cluster: ClusterId) => void;
   /** Opens the cluster's group. `log` is null if the leader will send it. */
   readonly enter: (log: RestoredGroup | null) => void;
@@ -63,6 +67,23 @@ export class Entrance {
   start(): void {
     this.#joiner = this.#makeJoiner();
     this.#joiner.start();
+  }
+
+  /**
+   * Records the cluster, and then calls `proceed`. Returns its result, or null if the node has
+   * failed, or calls it later because the disk is full.
+   */
+  belongTo<T>(cluster: ClusterId, proceed: () => T): T | null {
+    const { belongTo, scope, fail } = this.#parts;
+    try {
+      belongTo(cluster);
+    } catch (error) {
+      const again = (): void => void this.belongTo(cluster, proceed);
+      if (hasCode(error, 'disk-full')) scope.after(FULL_RETRY_MS, again);
+      else fail(QuorliteError.from(error, 'disk'));
+      return null;
+    }
+    return proceed();
   }
 
   setJoinPlan(plan: JoinPlan): void {
@@ -102,10 +123,11 @@ export class Entrance {
           else this.#parts.scope.spawn(this.#bootstrapOn(initialData, members));
         },
         adopt: (cluster, members) => {
-          this.#parts.belongTo(cluster);
-          logger.info?.('Joined the cluster', { cluster });
-          this.#parts.contacts.meet(members);
-          this.#parts.enter(null);
+          this.belongTo(cluster, () => {
+            logger.info?.('Joined the cluster', { cluster });
+            this.#parts.contacts.meet(members);
+            this.#parts.enter(null);
+          });
         },
         refused: (reason) => {
           const colon = reason.indexOf(': ');
@@ -124,7 +146,9 @@ export class Entrance {
     const { snapshots, journal, logger } = this.#parts.ports;
     let first: Write;
     try {
-      first = await foundingWriteOnCopy(FIRST_GROUP, members, snapshots, write);
+      first = await restoreWhenRoom(this.#parts.scope, () =>
+        foundingWriteOnCopy(FIRST_GROUP, members, snapshots, write),
+      );
     } catch (error) {
       if (isOptional && !this.#parts.scope.isStopped) {
         const reason = messageOf(error);
@@ -145,13 +169,12 @@ export class Entrance {
     const { journal, logger } = this.#parts.ports;
     journal.append(CLUSTER_GROUP, write, () => {
       const cluster = newClusterId(this.#parts.ports.random);
-      this.#parts.belongTo(cluster);
-      const log = foundedGroup(write);
-      logger.info?.('Created a new cluster', {
-        cluster,
-        members: membersIn(log).map(({ id }) => id),
+      this.belongTo(cluster, () => {
+        const log = foundedGroup(write);
+        const members = membersIn(log).map(({ id }) => id);
+        logger.info?.('Created a new cluster', { cluster, members });
+        this.#parts.enter(log);
       });
-      this.#parts.enter(log);
     });
     journal.flush();
   }

@@ -26,6 +26,14 @@ export const NODE_PROBLEMS = {
     ends: { by: 'cause', when: 'the node has room, or has caught up' },
     page: 'recovery.md',
   },
+  'restore-lacks-room': {
+    level: 'error',
+    check: 'space',
+    title: 'A restore or a recovery waits for disk space',
+    remedy: 'Free disk space, or enlarge the disk. The node then goes on by itself',
+    ends: { by: 'cause', when: 'there is room' },
+    page: 'recovery.md',
+  },
   'consistent-state-lost': {
     level: 'error',
     check: 'recovery',
