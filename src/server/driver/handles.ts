@@ -1,5 +1,6 @@
 import fs from 'node:fs';
 
+import { isOutOfRoom } from '../../base/disk/out-of-room.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 
 /** More open connections mean that the application does not close them. */
@@ -14,9 +15,11 @@ export class Handles {
   readonly #descriptor: number;
   readonly #free: number[] = [];
   #count = 0;
+  /** Whether the file is shorter than it was made. A missing byte means outdated. */
+  #isCut = false;
 
   constructor(path: string) {
-    // The file has its full size from the start, so that a full disk cannot refuse a byte.
+    // The file has its full size from the start, so that most full disks refuse no byte.
     fs.writeFileSync(path, Buffer.alloc(HANDLES_MAX, BYTE[1]), { mode: 0o600 });
     this.#descriptor = fs.openSync(path, 'r+');
   }
@@ -33,10 +36,24 @@ export class Handles {
   }
 
   setOutdated(handle: number, isOutdated: boolean): void {
-    fs.writeSync(this.#descriptor, BYTE[isOutdated ? 1 : 0], 0, 1, handle);
+    try {
+      if (this.#isCut) this.#refill();
+      if (!this.#isCut) fs.writeSync(this.#descriptor, BYTE[isOutdated ? 1 : 0], 0, 1, handle);
+    } catch (error) {
+      if (!isOutOfRoom(error)) throw error;
+      if (this.#isCut) return;
+      // Even an overwrite needs room on btrfs. Until there is some, all connections ask the node.
+      fs.ftruncateSync(this.#descriptor, 0);
+      this.#isCut = true;
+    }
   }
 
   close(): void {
     fs.closeSync(this.#descriptor);
+  }
+
+  #refill(): void {
+    const outdated = Buffer.alloc(HANDLES_MAX, BYTE[1]);
+    this.#isCut = fs.writeSync(this.#descriptor, outdated, 0, HANDLES_MAX, 0) < HANDLES_MAX;
   }
 }
