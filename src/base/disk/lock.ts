@@ -17,31 +17,32 @@ export class DirectoryLock {
   /**
    * Acquires the lock by keeping a write transaction open on the SQLite file `path`. SQLite is used
    * because Node.js has no file locking API. The kernel releases SQLite's locks when the process
-   * dies. The file stores the holder's process id, which other processes can read.
+   * dies. The file stores the holder's process id, which other processes can read. It stays empty
+   * if the disk has no room for that.
    *
    * @throws {QuorliteError} `locked` if another process holds the lock; `disk` on an I/O error
    */
   static acquire(path: string): DirectoryLock {
     try {
-      return DirectoryLock.#take(path);
+      return DirectoryLock.#take(path, process.pid);
     } catch (error) {
-      if (!isTorn(path, error)) throw error;
+      const isFull = resultCodeOf(error) === SQLITE_FULL;
+      if (!isFull && !isTorn(path, error)) throw error;
       // The file is never synced, so a crash can leave it half written. Empty it and try again.
       // This is safe even if another process has just locked the file, because truncating a file
-      // does not release its locks.
+      // does not release its locks. On a full disk, that removes the id of an earlier process.
       truncateSync(path);
-      return DirectoryLock.#take(path);
+      return DirectoryLock.#take(path, isFull ? null : process.pid);
     }
   }
 
-  static #take(path: string): DirectoryLock {
+  static #take(path: string, pid: number | null): DirectoryLock {
     const database = openDatabase(path);
     try {
       // Keep the rollback journal in memory, to avoid an extra file in the data directory.
       database.exec('PRAGMA journal_mode=MEMORY; PRAGMA synchronous=OFF');
       database.exec('BEGIN IMMEDIATE');
-      database.exec(`PRAGMA user_version=${process.pid}`);
-      database.exec('COMMIT; BEGIN IMMEDIATE');
+      if (pid !== null) database.exec(`PRAGMA user_version=${pid}; COMMIT; BEGIN IMMEDIATE`);
       return new DirectoryLock(database);
     } catch (error) {
       const failure = lockFailure(path, database, error);
@@ -59,6 +60,8 @@ export class DirectoryLock {
   }
 }
 
+const SQLITE_FULL = 13;
+
 /** SQLite's result codes for a damaged file: SQLITE_CORRUPT and SQLITE_NOTADB. */
 const UNREADABLE: ReadonlySet<unknown> = new Set([11, 26]);
 
@@ -67,10 +70,15 @@ const UNREADABLE: ReadonlySet<unknown> = new Set([11, 26]);
  * non-SQLite contents, because it may then belong to another program.
  */
 function isTorn(path: string, error: unknown): boolean {
-  const cause = isError(error) ? error.cause : null;
-  if (!(isError(cause) && 'errcode' in cause && UNREADABLE.has(cause.errcode))) return false;
+  if (!UNREADABLE.has(resultCodeOf(error))) return false;
   const start = readFileSync(path).subarray(0, 16);
   return start.every((byte) => byte === 0) || start.toString('latin1') === 'SQLite format 3\0';
+}
+
+/** Returns SQLite's result code in the cause of `error`, or null. */
+function resultCodeOf(error: unknown): unknown {
+  const cause = isError(error) ? error.cause : null;
+  return isError(cause) && 'errcode' in cause ? cause.errcode : null;
 }
 
 function openDatabase(path: string): DatabaseSync {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
+import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 
 import { DirectoryLock } from '../../base/disk/lock.ts';
@@ -177,6 +178,22 @@ test('DirectoryLock.acquire() is exclusive, names the holder, and is released on
   } finally {
     fs.rmSync(directory, { recursive: true });
   }
+});
+
+test('DirectoryLock.acquire() needs no room', (t) => {
+  const directory = fs.mkdtempSync(`${os.tmpdir()}/quorlite-lock-`);
+  t.after(() => fs.rmSync(directory, { recursive: true }));
+  const path = `${directory}/lock`;
+  DirectoryLock.acquire(path).close();
+  t.mock.method(DatabaseSync.prototype, 'exec', function (this: DatabaseSync, sql: string) {
+    for (const one of sql.split(';')) {
+      if (one.includes('COMMIT')) throw Object.assign(new Error('disk is full'), { errcode: 13 });
+      this.prepare(one).run();
+    }
+  });
+  using _held = DirectoryLock.acquire(path);
+  const refusal = { code: 'locked', message: /another process uses/ };
+  assert.throws(() => DirectoryLock.acquire(path), refusal);
 });
 
 test('DirectoryLock.acquire() repairs a torn lock file but not an unrelated file', () => {
