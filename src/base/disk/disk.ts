@@ -3,7 +3,8 @@
  * can substitute a fake disk and still run the real crash recovery code.
  *
  * Methods throw `QuorliteError` (`disk`, `disk-full`). After a failed write or sync the caller must
- * stop the node: a later sync may succeed although the data is lost (fsyncgate).
+ * stop the node: a later sync may succeed although the data is lost (fsyncgate). Only a write that
+ * found no room may be repeated.
  */
 export interface Disk {
   /** Opens a file for reading and writing. Mode `create` creates it and fails if it exists. */

@@ -2,6 +2,7 @@ import { hasCode } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { writeCheckpoint, writeDurableMark } from './encode.ts';
 import { FrameWriter } from './frame-writer.ts';
+import type { HeldWrites } from './held-writes.ts';
 import type { FrameSource, Ledger } from './ledger.ts';
 import { NoRoom } from './no-room.ts';
 import type { CommitHint } from './record.ts';
@@ -12,6 +13,7 @@ import type { Spares } from './spares.ts';
 export class JournalEnd {
   /** The commit index of each group, for the next marker frame. */
   readonly hints: Map<GroupId, number> = new Map();
+  readonly held: HeldWrites;
   readonly #ledger: Ledger;
   readonly #spares: Spares;
   /** Encodes the journal's own bookkeeping frames, separately from the frames of its callers. */
@@ -28,6 +30,7 @@ export class JournalEnd {
   #written: FrameSource;
 
   constructor(opened: {
+    readonly held: HeldWrites;
     readonly ledger: Ledger;
     readonly spares: Spares;
     readonly active: OpenSegment;
@@ -36,9 +39,10 @@ export class JournalEnd {
     readonly durableSeq: number;
     readonly chain: number;
   }) {
+    this.held = opened.held;
     this.#ledger = opened.ledger;
     this.#spares = opened.spares;
-    this.#active = opened.active;
+    this.#active = this.#protect(opened.active);
     this.#tail = opened.tail;
     this.#lastSeq = opened.lastSeq;
     this.#durableSeq = opened.durableSeq;
@@ -179,11 +183,15 @@ export class JournalEnd {
     this.#ledger.setEnd(this.#active.seq, this.#lastSeq);
     this.#spares.grow(this.#active.bytes);
     this.#active.file.close();
-    this.#active = next;
+    this.#active = this.#protect(next);
     this.#tail = SEGMENT_HEADER_BYTES;
     this.#ledger.addSegment(next.seq, next.bytes);
     this.#place(writer, false);
     this.#spares.refill();
+  }
+
+  #protect(segment: OpenSegment): OpenSegment {
+    return { ...segment, file: this.held.protect(segment.file) };
   }
 
   #takeSegment(bytesMin: number): OpenSegment {

@@ -7,6 +7,7 @@
  *   every earlier batch of frames was durable. Recovery relies on this.
  * - After a failed write or sync, nothing is acknowledged or synced again, because the next sync
  *   may report success although the data is lost (fsyncgate, LWN 752063). The node must then stop.
+ *   Only a write that found no room is repeated (`held-writes.ts`).
  *
  * See docs/internals/formats.md for an overview and DESIGN.md in this directory for the rationale.
  */
@@ -20,7 +21,7 @@ import type { Index, Position } from '../raft/entry.ts';
 import type { LogMemory } from '../raft/log-memory.ts';
 import type { RecoveredGroup } from './conclude.ts';
 import { writeChange, writeFrames } from './encode.ts';
-import { emptyFlush, type Flush } from './flush.ts';
+import { applyFlush, emptyFlush, type Flush } from './flush.ts';
 import { FrameWriter } from './frame-writer.ts';
 import { givenUpReasonOf } from './given-up.ts';
 import type { JournalEnd } from './journal-end.ts';
@@ -147,7 +148,7 @@ export class Journal {
 
   /** Whether a batch waits for disk space. The journal acknowledges nothing meanwhile. */
   get isStarved(): boolean {
-    return this.#spares.isStarved || this.#meta.isStarved;
+    return this.#spares.isStarved || this.#meta.isStarved || this.#end.held.isHolding;
   }
 
   /** Whether `bytes` of entries fit; see `JournalEnd.hasRoomFor`. */
@@ -239,6 +240,7 @@ export class Journal {
   close(): void {
     if (this.#state === 'open' && !this.#busy) this.#finish();
     this.syncTimer.close();
+    this.#end.held.close();
     this.#fullTimer?.cancel();
     this.#idleTimer?.cancel();
     this.#idleTimer = null;
@@ -282,7 +284,7 @@ export class Journal {
     const flush = this.#pending;
     if (flush.dones.length === 0 && this.#writer.frames === 0) return true;
     const blocksInRoll = this.#end.syncsBefore(this.#writer) && !this.#closing;
-    if (blocksInRoll && !this.#policy.isInline(flush.entries)) {
+    if (blocksInRoll && !this.#isInline(flush)) {
       // Sync the old segment in the background first. A slow disk must not stop the heartbeats.
       this.#flushWanted = true;
       this.#syncSoon(emptyFlush());
@@ -298,7 +300,7 @@ export class Journal {
     try {
       this.#meta.makeRoomFor(flush.changes);
       if (this.#end.write(this.#writer)) this.#onNewSegment();
-      if (!this.#policy.isInline(flush.entries) && !this.#closing) {
+      if (!this.#isInline(flush) && !this.#closing) {
         this.#syncSoon(flush);
         return false;
       }
@@ -312,6 +314,7 @@ export class Journal {
     if (this.#metaStale) {
       try {
         this.#saveMeta();
+        if (this.#end.held.isHolding && !this.#closing) return this.#syncMetaSoon(flush);
         this.#meta.sync();
       } catch (error) {
         this.#fail(error);
@@ -328,6 +331,10 @@ export class Journal {
     this.#flushWanted = true;
     this.#fullTimer = this.#options.clock.after(FULL_RETRY_MS, () => this.#run());
     return false;
+  }
+
+  #isInline({ entries }: Flush): boolean {
+    return !this.#end.held.isHolding && this.#policy.isInline(entries);
   }
 
   #onNewSegment(): void {
@@ -368,16 +375,21 @@ export class Journal {
   #saveMetaSoon(flush: Flush): void {
     try {
       this.#saveMeta();
-      this.syncTimer.begin();
-      this.#meta.syncSoon((error) => {
-        this.syncTimer.end();
-        if (this.#state !== 'open') return;
-        if (error) this.#fail(error);
-        else this.#resume(flush);
-      });
+      this.#syncMetaSoon(flush);
     } catch (error) {
       this.#fail(error);
     }
+  }
+
+  #syncMetaSoon(flush: Flush): false {
+    this.syncTimer.begin();
+    this.#meta.syncSoon((error) => {
+      this.syncTimer.end();
+      if (this.#state !== 'open') return;
+      if (error) this.#fail(error);
+      else this.#resume(flush);
+    });
+    return false;
   }
 
   #resume(flush: Flush): void {
@@ -394,34 +406,13 @@ export class Journal {
   }
 
   #applyChanges(flush: Flush): void {
-    const { active, written } = this.#end;
-    for (const change of flush.changes) {
-      this.#ledger.apply(change, active.seq, written);
-      switch (change.kind) {
-        case 'entries':
-        case 'commit':
-          this.#end.hints.set(change.group, change.commit);
-          break;
-        case 'hard-state':
-          this.#meta.set(change.group, change.hardState);
-          this.#metaStale = true;
-          break;
-        case 'forgotten':
-          this.#meta.set(change.group, null);
-          this.#metaStale = true;
-          this.#collector.isDue = true;
-          this.#end.hints.delete(change.group);
-          break;
-        case 'installed':
-        case 'compacted':
-        case 'emptied':
-          this.#collector.isDue = true;
-          break;
-        case 'copied':
-        case 'recovering':
-          break;
-      }
-    }
+    const parts = {
+      ledger: this.#ledger,
+      meta: this.#meta,
+      end: this.#end,
+      collector: this.#collector,
+    };
+    if (applyFlush(flush, parts)) this.#metaStale = true;
   }
 
   #acknowledge(flush: Flush): void {
@@ -491,6 +482,8 @@ export class Journal {
     this.#pending = emptyFlush();
     this.#spares.stop();
     this.#retirement.stop();
+    // A stop does not wait for room. The held writes were not acknowledged.
+    if (this.#closing && this.#end.held.isHolding) return;
     this.#options.onFatal(QuorliteError.from(cause, 'disk'));
   }
 }

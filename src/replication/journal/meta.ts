@@ -16,6 +16,7 @@ import { ByteReader, ByteWriter, equalBytes } from '../../base/pure/bytes.ts';
 import { hasCode, QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { HardState } from '../raft/entry.ts';
+import type { HeldWrites } from './held-writes.ts';
 import type { Change } from './ledger.ts';
 import { NoRoom } from './no-room.ts';
 import { RESTORE_OR_REJOIN } from './report.ts';
@@ -83,6 +84,7 @@ export class MetaFile {
   /** The room in a block for which the pages are encoded. */
   #room = 0;
   #isStarved = false;
+  #held: HeldWrites | null = null;
   /** The contents of the newest slot when the file was opened. */
   readonly meta: Meta;
   /** The number of slots that were found damaged when the file was opened. */
@@ -169,6 +171,12 @@ export class MetaFile {
     return new MetaFile(file, meta, damaged);
   }
 
+  /** From now on, `held` keeps the overwrites that the disk refuses. */
+  protectWith(held: HeldWrites): void {
+    this.#held = held;
+    this.#file = held.protect(this.#file);
+  }
+
   /** Whether the last call of `makeRoomFor` has found no room. */
   get isStarved(): boolean {
     return this.#isStarved;
@@ -231,7 +239,7 @@ export class MetaFile {
     if (disk.exists(temporary)) disk.remove(temporary);
     const file = disk.open(temporary, 'create');
     this.#file.close();
-    this.#file = file;
+    this.#file = this.#held?.protect(file) ?? file;
     // Each call fills one of the slots.
     this.save(this.#head);
     this.save(this.#head);

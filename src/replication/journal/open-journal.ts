@@ -1,5 +1,5 @@
 import { assert, must } from '../../base/pure/assert.ts';
-import { QuorliteError } from '../../base/pure/errors.ts';
+import { hasCode, QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { decodeConfig } from '../raft/config-codec.ts';
 import { LogMemory, unlimitedMemory } from '../raft/log-memory.ts';
@@ -7,6 +7,7 @@ import { conclude, type Conclusion, type RecoveredGroup } from './conclude.ts';
 import { writeChange, writeCheckpoint, writeMoved } from './encode.ts';
 import { EntryReader } from './entry-reader.ts';
 import { FrameWriter } from './frame-writer.ts';
+import { HeldWrites } from './held-writes.ts';
 import { JournalEnd } from './journal-end.ts';
 import type { JournalOptions } from './journal-options.ts';
 import { type Change, type FramePlace, Ledger } from './ledger.ts';
@@ -14,7 +15,13 @@ import { MetaFile } from './meta.ts';
 import { type MovedFrame, type Recovered, recover } from './recover.ts';
 import { type Finding, type RecoveryReport, RESTORE_OR_REJOIN } from './report.ts';
 import { resume, type Resumed } from './resume.ts';
-import { findSegments, hasSegments, openSegment, type SegmentFiles } from './segment-files.ts';
+import {
+  findSegments,
+  freeLastSpare,
+  hasSegments,
+  openSegment,
+  type SegmentFiles,
+} from './segment-files.ts';
 import {
   SEGMENT_BYTES_MIN,
   SEGMENT_BYTES_UNIT,
@@ -40,6 +47,18 @@ export interface OpenedJournal {
  * state, or continues the newest one if the disk is full. Any repairs are durable on return.
  */
 export function openJournal(options: JournalOptions): OpenedJournal {
+  const { disk, directory, identity } = options;
+  for (;;) {
+    try {
+      return openOnce(options);
+    } catch (error) {
+      // Where an overwrite needs room, only the deletion of a spare makes some.
+      if (!hasCode(error, 'disk-full') || !freeLastSpare(disk, directory, identity)) throw error;
+    }
+  }
+}
+
+function openOnce(options: JournalOptions): OpenedJournal {
   const { disk, directory, segmentBytes } = options;
   assert(
     segmentBytes >= SEGMENT_BYTES_MIN && segmentBytes % SEGMENT_BYTES_UNIT === 0,
@@ -143,6 +162,9 @@ function startWriting(
     nextSegment(files),
   );
   for (const spare of files.spares) spares.adopt(openSegment(disk, directory, spare));
+  const held = new HeldWrites(options.clock);
+  held.onWait = (): void => spares.yieldToOverwrites();
+  meta.protectWith(held);
   try {
     const active =
       resumed === null
@@ -150,6 +172,7 @@ function startWriting(
         : openSegment(disk, directory, resumed.segment);
     ledger.addSegment(active.seq, active.bytes);
     const end = new JournalEnd({
+      held,
       ledger,
       spares,
       active,
@@ -167,6 +190,7 @@ function startWriting(
     meta.sync();
     return { spares, end };
   } catch (error) {
+    held.close();
     spares.stop();
     throw error;
   }

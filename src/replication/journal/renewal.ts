@@ -33,9 +33,10 @@ export class JournalRenewal {
     this.#parts = parts;
   }
 
-  /** All segments and spares, oldest first. */
+  /** All segments and spares, oldest first. None can be checked while a write is held. */
   get segments(): ExpectedSegment[] {
     const { ledger, spares, end } = this.#parts;
+    if (end.held.isHolding) return [];
     const used = ledger.segments.map((seq) => {
       const bytes = ledger.bytesOf(seq);
       return seq === end.active.seq
@@ -52,8 +53,8 @@ export class JournalRenewal {
   }
 
   get isMetaIntact(): boolean {
-    const { meta, options } = this.#parts;
-    return meta.isIntactAt(options.disk, options.metaPath);
+    const { meta, options, end } = this.#parts;
+    return end.held.isHolding || meta.isIntactAt(options.disk, options.metaPath);
   }
 
   rewriteMeta(done: () => void): void {

@@ -64,6 +64,23 @@ export function findSegments(disk: Disk, directory: string, identity: Identity):
   return { used, spares: consecutiveSpares(disk, { directory, used, spares }) };
 }
 
+/** Deletes the last spare, whose room is free on return. Returns false if there is none. */
+export function freeLastSpare(disk: Disk, directory: string, identity: Identity): boolean {
+  if (!disk.exists(directory)) return false;
+  const spare = findSegments(disk, directory, identity).spares.at(-1);
+  if (spare === undefined) return false;
+  const { file } = openSegment(disk, directory, spare);
+  try {
+    disk.remove(`${directory}/${spare.name}`);
+    disk.syncDirectory(directory);
+    // A deletion alone frees a large file in the background.
+    file.truncate?.(0);
+  } finally {
+    file.close();
+  }
+  return true;
+}
+
 /** Opens a segment for writing. */
 export function openSegment(disk: Disk, directory: string, segment: SegmentFile): OpenSegment {
   const { seq, bytes, salt } = segment.header;

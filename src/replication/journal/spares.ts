@@ -91,6 +91,8 @@ export class Spares {
   #low = false;
   /** Whether `take` has found no room. The next call needs all that there is. */
   #isStarved = false;
+  /** Whether overwrites have needed the room of a spare. A new one then leaves them as much. */
+  #hasYielded = false;
   #retry: Timer | null = null;
   #stopped = false;
 
@@ -233,6 +235,16 @@ export class Spares {
     }
   }
 
+  /**
+   * Frees a spare for a write that the disk has refused. The last one stays for the next start,
+   * unless no write has got one yet: the elections after a start need room too.
+   */
+  yieldToOverwrites(): void {
+    const count = this.#ready.length;
+    this.lend({ neededBytes: 0, freedBytes: this.#hasYielded ? 0 : Infinity });
+    this.#hasYielded ||= this.#ready.length < count;
+  }
+
   /** Stops creating spare segments and closes their files. Never throws. */
   stop(): void {
     this.#stopped = true;
@@ -257,6 +269,8 @@ export class Spares {
       const bytes = this.#segmentBytes();
       if (!this.#leavesRoomOfCheckpoints(bytes))
         throw new QuorliteError('disk-full', 'Checkpoints need the space of another segment');
+      if (this.#hasYielded && accountOf(disk).freeBytes(directory) < 2 * bytes)
+        throw new QuorliteError('disk-full', 'Overwrites need the space of another segment');
       const { block, salt } = encodeSegmentHeader(this.#plan(seq, bytes, clock.calendar()));
       const file = disk.open(temporary, 'create');
       this.#making = { seq, temporary, file, bytes, salt, cancelled: false };
