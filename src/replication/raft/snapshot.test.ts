@@ -2,6 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { must } from '../../base/pure/assert.ts';
+import { Sfc32 } from '../../base/pure/prng.ts';
+import type { Position } from './entry.ts';
+import { Raft } from './raft.ts';
+import type { Restored } from './state.ts';
 import { Cluster, configOf, logOf } from './testing/cluster.suite.ts';
 import { emptyImage } from './testing/member.suite.ts';
 import type { Member } from './testing/member.suite.ts';
@@ -380,6 +384,27 @@ test('after giveUpAfter(), a node does not vote for a node that lacks those entr
   cluster.heal();
   cluster.run(5000);
   assert.deepEqual(cluster.leaders(), []);
+});
+
+test('giveUpAfter() keeps the later of two ends, and none after an unknown loss', () => {
+  const endAfter = (loss: Pick<Restored, 'givenUpEnd'>): Position | null => {
+    const restored = {
+      ...emptyImage(configOf(VOTERS)),
+      hardState: { term: 2, vote: null },
+      entries: logOf([1, 1, 2, 2]),
+      commit: 1,
+      applied: 1,
+      recovering: true,
+      ...loss,
+    };
+    const raft = new Raft({ id: 'n1', group: 0 }, restored, new Sfc32(1, 2), 0);
+    raft.giveUpAfter(1);
+    return raft.givenUpEnd;
+  };
+  assert.deepEqual(endAfter({ givenUpEnd: { index: 3, term: 2 } }), { index: 4, term: 2 });
+  assert.deepEqual(endAfter({ givenUpEnd: { index: 9, term: 1 } }), { index: 4, term: 2 });
+  assert.deepEqual(endAfter({ givenUpEnd: { index: 9, term: 2 } }), { index: 9, term: 2 });
+  assert.equal(endAfter({}), null);
 });
 
 test('a leader resends the entries that a recovering node has given up a second time', () => {

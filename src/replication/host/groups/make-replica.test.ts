@@ -124,6 +124,18 @@ test('makeReplica() durably records that the log lost applied entries', () => {
   );
 });
 
+test('makeReplica() forgets the end of the entries given up, if it finds another loss', () => {
+  const disk = diskWith(foundingWrite([SELF]));
+  const end = { index: 3, term: 1 };
+  const { journal } = open(disk);
+  journal.giveUpAfter(CLUSTER_GROUP, 1, end);
+  journal.close();
+  assert.deepEqual(start(disk, 1).raft.givenUpEnd, end);
+  assert.equal(start(disk, 5).raft.givenUpEnd, null);
+  assert.match(reasonOn(disk) ?? '', /missing from the log/);
+  assert.equal(start(disk, 1).raft.givenUpEnd, null);
+});
+
 test('makeReplica() durably records a gap between the database and the start of the log', () => {
   const config = { ...EMPTY_CONFIG, voters: ['a'], members: [SELF] };
   const disk = diskWith({
