@@ -15,7 +15,7 @@ export const FULL_DISK_BUGS: Readonly<Record<string, Bug>> = {
   ]),
   'full-disks: a journal without room stops the node': bugOf('behind-sql', [
     'replication/journal/journal.ts',
-    'error instanceof NoRoom && !this.#closing',
+    'error instanceof NoRoom',
     'false',
   ]),
   'full-disks: a transaction commits without its dropped pages': bugOf('unapplied-witness', [

@@ -367,6 +367,28 @@ test('L6: a full disk is reported early, and the journal waits when spares run o
   assert.equal(found?.entries.length, 19);
 });
 
+test('close() leaves out a last batch that finds no room, and keeps all acknowledged ones', () => {
+  const clock = new TestClock();
+  const disk = testDisk(clock);
+  const { journal, fatal } = openTestJournal(disk, clock);
+  disk.capacityBytes = 0;
+  const acknowledged: number[] = [];
+  const append = (at: number, bytes: number): void => {
+    const write = writeOf({ hardState: HARD_STATE, entries: entriesFrom(at, 1, 1, bytes) });
+    journal.append(1, write, () => acknowledged.push(at));
+  };
+  append(1, 10);
+  journal.flush();
+  append(2, 20_000);
+  journal.close();
+  clock.advance(5000);
+  assert.deepEqual([fatal, acknowledged, journal.status().state], [[], [1], 'closed']);
+  disk.crash(() => false);
+  const { groups, report } = openTestJournal(disk, new TestClock());
+  assert.deepEqual([groups.get(1)?.entries.length, groups.get(1)?.recovering], [1, null]);
+  assert.deepEqual(report.findings, []);
+});
+
 test('admits() leaves a part of the last segment while the disk takes no other', () => {
   const clock = new TestClock();
   const disk = testDisk(clock);

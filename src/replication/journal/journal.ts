@@ -235,7 +235,8 @@ export class Journal {
 
   /**
    * Flushes pending writes, records that they are durable, and closes the files. If called during a
-   * sync, this method only closes the files, and pending writes are never acknowledged.
+   * sync, this method only closes the files, and pending writes are never acknowledged. Neither
+   * are those for which the disk has no room.
    */
   close(): void {
     if (this.#state === 'open' && !this.#busy) this.#finish();
@@ -306,7 +307,7 @@ export class Journal {
       }
       this.#syncInline();
     } catch (error) {
-      if (error instanceof NoRoom && !this.#closing) return this.#waitForRoom(flush);
+      if (error instanceof NoRoom) return this.#waitForRoom(flush);
       this.#fail(error);
       return true;
     }
