@@ -101,6 +101,11 @@ export class NodeProgress {
     if (head !== undefined) this.#look(head.lineage, hasHappened);
   }
 
+  /** The node has removed the entries of a group after `index`, which it may have applied before. */
+  onGivenUp(group: GroupId, index: number): void {
+    this.applied.set(group, Math.min(index, this.applied.get(group) ?? 0));
+  }
+
   onCatalog(catalog: Catalog, index: number, hasHappened: () => boolean): void {
     if (index <= this.catalogIndex) return;
     this.catalog = catalog;

@@ -156,6 +156,16 @@ export class CopyTaker {
         for (const call of waiting) call();
       };
     };
+    const onGivenUp = (group: GroupId, last: number): void => {
+      const machine = this.#current;
+      if (machine) this.#progressOf(machine).onGivenUp(group, last);
+    };
+    intercept(Journal.prototype, 'giveUpAfter', (giveUpAfter) => {
+      return function (this: Journal, group, last, end): void {
+        onGivenUp(group, last);
+        giveUpAfter.call(this, group, last, end);
+      };
+    });
     intercept(Journal.prototype, 'append', (append) => {
       return function (this: Journal, group, write, done): void {
         const indexes = write.entries.map(({ index }) => index);

@@ -48,6 +48,11 @@ export const FULL_DISK_BUGS: Readonly<Record<string, Bug>> = {
     'restored.givenUpEnd ?? null',
     'null',
   ]),
+  'full-disks: giving up entries passes the pin': bugOf('pinned-metadata', [
+    WAIT,
+    'stateGuard?.().mayGiveUp(group, unfinished.after) === false',
+    'false',
+  ]),
   'full-disks: a leader with room fills the other voters': bugOf('small-writes', [
     'cluster/local/majority-room.ts',
     ' ?? fullVoters.reserveFor(group)',

@@ -6,6 +6,7 @@ import { storyOf as attachStoryOf } from '../attach/stories.ts';
 import { voters } from '../draw-plan.ts';
 import type { Plan } from '../plan.ts';
 import type { PlanChanges, Story } from '../story.ts';
+import { restartOnPinnedLog } from './pinned-log.ts';
 import { fillAtRandom } from './random.ts';
 import { FullScene } from './scene.ts';
 import {
@@ -26,6 +27,9 @@ const WITNESSED: Partial<Plan> = { roles: [...voters(2), 'witness'] };
 
 /** The leader keeps all entries that a follower lacks, so it needs to send no snapshot. */
 const LONG_LOGS: Partial<Plan> = { trailingBytes: 8_000_000, missedBytesMax: 10_000_000 };
+
+/** A recovery judges the node's disk, on which only the pin keeps an earlier state. */
+const RECOVERED: Partial<Plan> = { recoveries: 1, historyBytesMax: 0, losses: 0 };
 
 const ROUTES = ['sql', 'volume'] as const;
 
@@ -61,6 +65,14 @@ export const FULL_DISK_STORIES: readonly Story[] = [
   storyOf('full-disks/small-writes', HEAVY, fillMajority),
   storyOf('full-disks/own-data', EXACT, fillFollower, LONG_LOGS),
   storyOf('full-disks/restart', EXACT, restartWithoutRoom),
+  ...(['metadata', 'file'] as const).map((saved) =>
+    storyOf(
+      `full-disks/pinned-${saved}`,
+      EXACT,
+      (one) => restartOnPinnedLog(one, saved),
+      RECOVERED,
+    ),
+  ),
 ];
 
 function storyOf(

@@ -6,8 +6,9 @@ import type { Index } from '../../replication/raft/entry.ts';
 import type { Change } from '../../sqlite/pages/live-state.ts';
 
 /**
- * Four steps destroy a state of a group: a checkpoint, a snapshot, a retirement, and the deletion
- * of blobs. Each passes this gate first, so none takes what the last consistent state needs.
+ * Five steps destroy a state of a group: a checkpoint, a snapshot, a retirement, the deletion of
+ * blobs, and giving up entries. Each passes this gate first, so none silently takes what the last
+ * consistent state needs.
  */
 export interface PinGate extends StateGuard {
   /**
@@ -35,6 +36,7 @@ export interface PinGate extends StateGuard {
 export const OPEN_GATE: PinGate = {
   beforeSnapshot: () => null,
   onNoRoom: () => {},
+  mayGiveUp: () => true,
   holdsBack: () => false,
   *admitChange() {},
   beforeRetirement: (_group, _row, retire) => retire(),

@@ -55,9 +55,13 @@ export interface PinnedState {
 
 /**
  * What the logs cannot say of a volume or database: a consistent `state` that the stored positions
- * do not show, or that the node has given its last one up.
+ * do not show, or that the node has given its last one up. With `isDoubted`, the node has given up
+ * entries that its last one may have needed. Release 0.8 ignores that field and the kind `doubt`.
  */
-export type PinNote = ({ readonly kind: 'state' } & PinnedState) | { readonly kind: 'given up' };
+export type PinNote =
+  | ({ readonly kind: 'state'; readonly isDoubted?: boolean } & PinnedState)
+  | { readonly kind: 'doubt'; readonly isDoubted: true }
+  | { readonly kind: 'given up'; readonly isDoubted?: never };
 
 /** The place of the folder. */
 export interface PinnedPlace {

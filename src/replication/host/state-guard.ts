@@ -1,4 +1,5 @@
 import type { GroupId } from '../../base/pure/ids.ts';
+import type { Index } from '../raft/entry.ts';
 
 /** Lets a node keep what it has of a group until it has what follows. */
 export interface StateGuard {
@@ -10,6 +11,8 @@ export interface StateGuard {
   beforeSnapshot(group: GroupId): Promise<Disposable> | null;
   /** Called when a snapshot or the blobs of an entry were refused for lack of disk space. */
   onNoRoom(group: GroupId): void;
+  /** Whether the entries of a group after `after` may be removed in this turn. If not, ask again. */
+  mayGiveUp(group: GroupId, after: Index): boolean;
   /** Whether the node must take no further entries of a group. */
   holdsBack(group: GroupId): boolean;
 }

@@ -96,6 +96,11 @@ export class LocalGroups {
     return replica.applied >= Math.min(this.#endsAtStart.get(group) ?? 0, replica.core.last);
   }
 
+  /** Whether a group has given up entries, and has yet to get them back. */
+  hasGivenUp(group: GroupId): boolean {
+    return (this.#node.host.groups.replica(group)?.room.givenUpEnd ?? null) !== null;
+  }
+
   /** Returns the log index of the state in a group's `main.db`, as far as this process knows. */
   checkpointOf(group: GroupId): Index {
     return this.#node.machines.get(group)?.main.mark?.index ?? this.#saved.get(group)?.index ?? 0;

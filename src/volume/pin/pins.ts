@@ -43,7 +43,7 @@ const LOG_FACTOR = 4;
 /** On a nearly full disk, a log may grow only to this size. */
 const SHORT_LOG_BYTES = 4_194_304;
 
-/** The four gates of a node with data. */
+/** The five gates of a node with data. */
 export class Pins implements PinGate {
   readonly #parts: Parts & PinStorage;
   readonly #upkeep: PinUpkeep;
@@ -81,6 +81,24 @@ export class Pins implements PinGate {
 
   onNoRoom(group: GroupId): void {
     this.#upkeep.room.note(group);
+  }
+
+  mayGiveUp(group: GroupId, after: Index): boolean {
+    const record = this.#recordOf(group);
+    const pin = record && this.#upkeep.pinOf(record);
+    if (record === undefined || !pin) return true;
+    switch (pin.needOfLog(group, after)) {
+      case 'none':
+        return true;
+      case 'ask again':
+        return false;
+      case 'certain':
+        this.#upkeep.noteLack(record);
+        return false;
+      case 'possible':
+        this.#upkeep.watch(record);
+        return pin.doubt();
+    }
   }
 
   holdsBack(group: GroupId): boolean {

@@ -4,6 +4,7 @@
  */
 
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { isOperational } from '../../base/system/failures.ts';
 import {
   integerIn,
   type RecordField,
@@ -28,6 +29,16 @@ export function readPositions(machine: DatabaseMachine): Map<DatabaseToken, Inde
     throw error instanceof DamagedPage ? failureOf(error) : error;
   } finally {
     pages.release();
+  }
+}
+
+/** Returns the positions in the checkpoint of a metadata database, or null if it is unreadable. */
+export function readSavedPositions({ main }: DatabaseMachine): Map<DatabaseToken, Index> | null {
+  try {
+    return positionsIn(main);
+  } catch (error) {
+    if (error instanceof DamagedPage || isOperational(error)) return null;
+    throw error;
   }
 }
 

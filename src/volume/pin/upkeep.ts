@@ -89,7 +89,7 @@ export class PinUpkeep {
 
   /** Call it when a snapshot replaces a group. */
   onReplaced(record: DatabaseRecord): void {
-    this.pinOf(record)?.forget();
+    this.pinOf(record)?.suspend();
     this.watch(record);
   }
 
@@ -276,8 +276,9 @@ export class PinUpkeep {
 
   *#problems(): Generator<ProblemReport> {
     const { agent, files } = this.#parts;
-    for (const { volume, isGivenUp } of this.#unsettled)
+    for (const { volume, isGivenUp, isDoubted } of this.#unsettled)
       if (isGivenUp) yield lostState('volume', volume);
+      else if (isDoubted) yield doubtedState(volume);
     for (const [lineage, { kind }] of files.notes) {
       const record = kind === 'given up' ? this.#livingOf(lineage, agent.catalog) : undefined;
       if (record !== undefined && volumeOf(record) === null)
@@ -291,6 +292,13 @@ export class PinUpkeep {
       yield { kind: 'behind-for-room', subject, message };
     }
   }
+}
+
+function doubtedState(subject: string): ProblemReport {
+  const message =
+    'This node has given up a large transaction for lack of disk space, ' +
+    `and its last consistent state of the volume ${subject} may have needed that`;
+  return { kind: 'consistent-state-lost', subject, message };
 }
 
 function lostState(kind: 'volume' | 'database', subject: string): ProblemReport {

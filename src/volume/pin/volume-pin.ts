@@ -4,23 +4,27 @@
  *
  * - The pin only moves forward, and only when a step waits for that.
  * - While groups are set aside, the pin stays. It moves after their release is durable.
+ * - A process does not know the pin of an earlier one. If it gives up entries before its own first
+ *   proof, it keeps all else, and reports its doubt until the next proof.
  */
 
 import { assert } from '../../base/pure/assert.ts';
 import { CleanupStack } from '../../base/pure/cleanup-stack.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { RetryPauses } from '../../base/pure/polling.ts';
+import { problemsOf } from '../../base/pure/problems/list.ts';
 import { isOperational } from '../../base/system/failures.ts';
 import { Serial } from '../../base/system/serial.ts';
 import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import type { Catalog, DatabaseRecord } from '../../cluster/catalog/records.ts';
 import { type Parts, STEP_MS } from '../../cluster/control/parts.ts';
+import type { PinNote } from '../../database/pinned/files.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import type { DatabaseToken } from '../core/protocol.ts';
 import { recordsOf } from '../tables/databases.ts';
 import { caughtUpState, endOf } from './catch-up.ts';
 import { type Holding, holdingOf, notedPositions } from './proof.ts';
-import { readPositions } from './read-positions.ts';
+import { readPositions, readSavedPositions } from './read-positions.ts';
 import type { PinStorage, SetAside } from './set-aside.ts';
 
 /** A tenure stores its positions within a second of a commit. */
@@ -67,6 +71,10 @@ export class VolumePin {
   readonly #steps = new Serial();
   readonly #catchUpPauses = new RetryPauses(CATCH_UP_PAUSES);
   #proven: { readonly number: number; readonly groups: Placed } | null = null;
+  /** The groups of the last proof, for as long as the node keeps that state. */
+  #kept: Placed | null = null;
+  /** How far a doubt of this process has got on its way into the volume's note. */
+  #doubt: 'none' | 'saving' | 'unsaved' | 'saved' = 'none';
   /** The sample that the files have yet to reach. */
   #awaited: Sample | null = null;
   #samples = 0;
@@ -92,9 +100,14 @@ export class VolumePin {
     return this.#givenUp !== null;
   }
 
+  /** Whether the node has given up entries that the pinned state may have needed. */
+  get isDoubted(): boolean {
+    return this.#doubt !== 'none' || this.#note?.isDoubted === true;
+  }
+
   /** Whether the node holds something back, or has no consistent state. */
   get isPressing(): boolean {
-    return this.demands.size > 0 || !this.setAside.isEmpty || this.isGivenUp;
+    return this.demands.size > 0 || !this.setAside.isEmpty || this.isGivenUp || this.isDoubted;
   }
 
   get isSettled(): boolean {
@@ -120,6 +133,30 @@ export class VolumePin {
     const pinned = this.#proven.groups.get(group);
     // The metadata may have begun to name the group after an earlier sample.
     return pinned === undefined ? this.#proven.number >= sample : pinned.index >= index;
+  }
+
+  /** Says whether the pinned state needs entries of a group after `after`. */
+  needOfLog(group: GroupId, after: Index): 'none' | 'possible' | 'certain' | 'ask again' {
+    const { node, groups } = this.#parts;
+    const { metadata } = this;
+    if (metadata === undefined || this.isGivenUp || this.setAside.has(group)) return 'none';
+    if (this.#kept !== null && (this.#kept.get(group)?.index ?? 0) <= after) return 'none';
+    groups.wake(metadata.id);
+    const machine = node.machines.get(metadata.id);
+    const mayOpen = node.held.has(metadata.id) && !node.opened.space.unopened.has(metadata.id);
+    if (machine === undefined && mayOpen) return 'ask again';
+    // The checkpoint is the oldest state of the metadata, unless another is set aside.
+    const oldest = machine && !this.setAside.has(metadata.id) ? readSavedPositions(machine) : null;
+    for (const [token, position] of oldest ?? [])
+      if (this.#records.files.get(token)?.id === group && position > after) return 'certain';
+    return 'possible';
+  }
+
+  /** Call it before giving up entries that may be needed. Returns false until that is noted. */
+  doubt(): boolean {
+    this.forget();
+    if (this.#doubt === 'none') this.#parts.scope.spawn(this.#saveDoubt());
+    return this.#doubt !== 'saving';
   }
 
   /** Whether the next proof needs further entries of a group. */
@@ -150,6 +187,12 @@ export class VolumePin {
 
   /** Call it when the pinned state may be gone. */
   forget(): void {
+    this.#kept = null;
+    this.suspend();
+  }
+
+  /** Allows no step until the next proof. Call it when a part of the pinned state is set aside. */
+  suspend(): void {
     this.#proven = null;
     this.#awaited = null;
   }
@@ -157,6 +200,7 @@ export class VolumePin {
   /** Allows all steps, until the node has caught up. */
   giveUp(): void {
     this.#givenUp = { hasCaughtUp: false };
+    this.#doubt = 'none';
     this.demands.clear();
     this.forget();
   }
@@ -177,6 +221,7 @@ export class VolumePin {
   /** Like `advance`, but also asks the leaders if that is needed. */
   async settle(): Promise<void> {
     const { clock, scope } = this.#parts;
+    if (this.#doubt === 'unsaved') await this.#saveDoubt();
     if (this.#givenUp?.hasCaughtUp === false)
       await this.#catchUp().catch(scope.tolerate(isOperational));
     await this.advance();
@@ -184,6 +229,23 @@ export class VolumePin {
     await this.#noteCaughtUpState().catch(scope.tolerate(isOperational));
     this.#catchUpAt = clock.now() + this.#catchUpPauses.next();
     await this.advance();
+  }
+
+  get #note(): PinNote | undefined {
+    const { metadata } = this;
+    return metadata && this.#parts.files.notes.get(metadata.lineage);
+  }
+
+  /** The note may fit only after the entries have gone, so `settle` tries again. */
+  async #saveDoubt(): Promise<void> {
+    const { files, scope, logger } = this.#parts;
+    const { metadata } = this;
+    if (metadata === undefined) return;
+    this.#doubt = 'saving';
+    problemsOf(logger).refresh();
+    const saving = this.setAside.run(() => files.saveNote(metadata.lineage, doubted(this.#note)));
+    const isSaved = await scope.succeeds(saving, isOperational);
+    if (this.#doubt === 'saving') this.#doubt = isSaved ? 'saved' : 'unsaved';
   }
 
   async #catchUp(): Promise<void> {
@@ -237,8 +299,13 @@ export class VolumePin {
     // A snapshot may have come meanwhile.
     if (!this.setAside.isEmpty || this.#provenSample() !== sample) return;
     this.#adopt(sample);
-    if (!sample.isNoted && files.notes.has(metadata.lineage))
+    const note = this.#note;
+    if (!sample.isNoted && note !== undefined)
       await this.setAside.run(() => files.removeNote(metadata.lineage));
+    else if (note?.kind === 'state' && note.isDoubted === true)
+      await this.setAside.run(() =>
+        files.saveNote(metadata.lineage, { ...note, isDoubted: false }),
+      );
   }
 
   /** Returns the awaited sample if the node has all of it. Takes a new one if that is no use. */
@@ -258,8 +325,10 @@ export class VolumePin {
 
   #adopt(sample: Sample): void {
     this.#proven = { number: sample.number, groups: this.#place(sample) };
+    this.#kept = this.#proven.groups;
     this.#awaited = null;
     this.#givenUp = null;
+    this.#doubt = 'none';
     for (const demand of this.demands.values())
       if (this.allows(demand)) this.demands.delete(demand.group);
   }
@@ -272,6 +341,8 @@ export class VolumePin {
     if (metadata === undefined || machine === undefined) return null;
     const { id: group, begins, lineage } = metadata;
     if (!groups.hasReplayed(group) || machine.applied < begins) return null;
+    // An earlier process may have deleted blobs that only the entries given up make garbage.
+    if (this.isDoubted && groups.hasGivenUp(group)) return null;
     const state = { group, index: machine.changedIndex, lastCommit: machine.replies.lastIndex };
     const key = `${group} ${state.lastCommit}`;
     if (this.#read?.key !== key) {
@@ -310,4 +381,9 @@ export class VolumePin {
     for (const [token, position] of positions) add(records.get(token), position);
     return placed;
   }
+}
+
+/** A noted state may be the pinned one, so it stays in the note. */
+function doubted(note: PinNote | undefined): PinNote {
+  return note?.kind === 'state' ? { ...note, isDoubted: true } : { kind: 'doubt', isDoubted: true };
 }

@@ -116,12 +116,13 @@ export class RoomWait {
   }
 
   #giveUpIfSafe(): void {
-    const { replica, journal, logger } = this.#parts;
+    const { replica, journal, logger, stateGuard } = this.#parts;
     const { core, group, room } = replica;
     const { unfinished } = room;
     if (unfinished === null || !this.#mayGiveUp || !core.isSettled) return;
     const needed = Math.max(core.last, replica.applied + 1);
     if (!hasQuorum(core.config, (id) => (this.#applied.get(id) ?? 0) >= needed)) return;
+    if (stateGuard?.().mayGiveUp(group, unfinished.after) === false) return;
     const text = 'This node lacks the disk space for a large transaction, and will take a snapshot';
     logger.warn?.(text, { group, bytes: unfinished.bytes });
     room.giveUp(unfinished);
