@@ -6,6 +6,7 @@ import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 
 import { Randomness, STREAM } from '../../sim/common/random.ts';
+import { SEGMENT_HEADER_BYTES } from '../../src/replication/journal/segment.ts';
 import { PAGE_BYTES } from '../../src/volume/core/protocol.ts';
 import { readLentPages } from '../../src/volume/fuse/lent-pages.ts';
 import { ScratchFiles } from '../../src/volume/fuse/scratch-files.ts';
@@ -14,7 +15,17 @@ import { Machines } from '../cluster/run/machines.ts';
 import { run } from '../fault/isolated.ts';
 import { createVolumes, volumeCommand } from './attached-machines.ts';
 import { MIB } from './small-site.ts';
-import { IDLE, logs, nextStart, sh, step, VOLUME, volumeTests } from './volume-test.ts';
+import {
+  holds,
+  IDLE,
+  listed,
+  logs,
+  nextStart,
+  sh,
+  step,
+  VOLUME,
+  volumeTests,
+} from './volume-test.ts';
 
 const test = volumeTests(import.meta.filename, 'sqlite3 -version');
 
@@ -138,6 +149,40 @@ test('the volume of an application is readable on a full disk, and its files can
   );
 });
 
+test('with one file of the journal, files can go, and then a volume says that it waits', async () => {
+  await using machines = await Machines.make(1);
+  const disk = machines.path(0, 'disk');
+  mountDisk(disk);
+  mountDisk('/dev/shm');
+  const start = () => machines.start(0, [...VOLUME, '--data', 'disk/node'], IDLE);
+  const inVolume = (script: string) => sh(machines.path(0, 'data'), script);
+  // The journal has lent or used its spares, and another program has taken their room.
+  const restartWithoutSpares = async () => {
+    await machines.kill(0);
+    const journal = `${disk}/node/journal`;
+    for (const name of fs.readdirSync(journal))
+      if (name.endsWith('.tmp') || isSpare(`${journal}/${name}`)) fs.rmSync(`${journal}/${name}`);
+    leave(disk, { pages: 256 });
+    return start();
+  };
+  start();
+  await nextStart(machines);
+  await inVolume('head -c 4M /dev/urandom > large; sync large');
+
+  await restartWithoutSpares();
+  await nextStart(machines);
+  await inVolume('rm large; sync .');
+  await holds(disk, 'test "$(du -sk node/blobs | cut -f1)" -lt 100');
+
+  run('mount', '-o', `remount,${ROOMY}`, disk);
+  await listed(machines, 'disk-full', 0);
+  await machines.client().execute('CREATE TABLE filler AS SELECT randomblob(7500000)');
+  await logs(await restartWithoutSpares(), /The volume data waits, because a disk has no room/);
+  run('mount', '-o', `remount,${ROOMY}`, disk);
+  await nextStart(machines);
+  await listed(machines, 'volume-full', 0);
+});
+
 test('an attached volume is readable on a full disk, and its files can go', async () => {
   await using machines = await Machines.make(1);
   const disk = machines.path(0);
@@ -191,6 +236,12 @@ function leave(folder: string, { pages, inodes }: { pages?: number; inodes?: num
       if (optionsNow() === options) throw error;
     }
   }
+}
+
+/** A spare segment has only zeros after its header. */
+function isSpare(path: string): boolean {
+  const start = fs.readFileSync(path).subarray(SEGMENT_HEADER_BYTES, 2 * SEGMENT_HEADER_BYTES);
+  return start.every((byte) => byte === 0);
 }
 
 function isEmpty(folder: string): boolean {

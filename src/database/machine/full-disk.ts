@@ -3,8 +3,9 @@
  * prepared, and all writes wait if those run out. So the writes end in this order:
  *
  * 1. Writes into free pages, when checkpoints no longer fit or the journal cannot renew its files.
- * 2. Deletions of rows and files, when the journal begins its last file.
- * 3. Headers and changes of the catalog, which drop databases, when half of that file is used.
+ * 2. Deletions of rows, when the journal begins its last file.
+ * 3. Deletions of a volume's files, at `LAST_FILE_SHARE` of that file.
+ * 4. Headers and changes of the catalog, which drop databases, when half of that file is used.
  */
 
 import type { NodeId } from '../../base/pure/ids.ts';
@@ -33,6 +34,12 @@ export interface FullDiskParts {
   readonly isOfVolume: () => boolean;
   readonly onFailure: (error: unknown) => void;
 }
+
+/**
+ * A volume may use this much of the journal's last file, because deleting files may be its only way
+ * out. A leader takes more than a mount admits, so that an admitted call ends.
+ */
+export const LAST_FILE_SHARE = { ofMounts: 3 / 8, ofLeaders: 7 / 16 } as const;
 
 /** A transaction may always change this much. */
 const SMALL_CHANGE_BYTES = 1_048_576;
@@ -75,7 +82,9 @@ export class FullDiskRules {
     if (reserve === null) return true;
     if (isCatalog)
       return this.admitsHeader && !work.statements.some(({ sql }) => NEW_DATABASE.test(sql));
-    if (reserve.spareBytes === 0 || work.isScript === true) return false;
+    const lastFileShare = isOfVolume() ? LAST_FILE_SHARE.ofLeaders : 0;
+    if (reserve.spareBytes === 0 && reserve.usedShare >= lastFileShare) return false;
+    if (work.isScript === true) return false;
     // A mount has asked for room before each call. Only a large commit takes several requests.
     if (isOfVolume()) return !mayStayOpen && this.#holdsSmallChange(reserve);
     // Pages do not show their purpose, so `PageTransaction` refuses those that enlarge the file.

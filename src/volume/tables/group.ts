@@ -5,7 +5,7 @@
  */
 
 import { NO_BYTES } from '../../base/pure/bytes.ts';
-import { QuorliteError } from '../../base/pure/errors.ts';
+import { hasCode, QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { hexadecimal } from '../../base/pure/prng.ts';
 import { isTransient } from '../../base/system/failures.ts';
@@ -30,12 +30,17 @@ import type { Work } from '../../sqlite/request/command.ts';
 import { decodePageOutcome, type PagePart, workOfPages } from '../../sqlite/request/page-change.ts';
 import type { RequestKey } from '../../sqlite/request/request-key.ts';
 import { isFailureOfNode, readTyped } from '../../sqlite/result/typed-reader.ts';
+import { WaitForRoom } from './wait-for-room.ts';
 
 /** The parts of a node that volumes use. */
 export type VolumeParts = ClusterParts & { readonly databases: DatabaseRegistry };
 
 /** Those parts in one tenure. The signal is aborted when the volume is closed. */
-export type TenureParts = VolumeParts & { readonly tenure: Tenure; readonly signal: AbortSignal };
+export type TenureParts = VolumeParts & {
+  readonly volume: string;
+  readonly tenure: Tenure;
+  readonly signal: AbortSignal;
+};
 
 /** A part of a volume's commit. */
 export type CommitPart = Omit<PagePart, 'rows'>;
@@ -56,12 +61,25 @@ const PAUSES = { pauseMs: 2, pauseMsMax: 200, deadline: Infinity };
 /** Repeats `attempt` while its failure may pass, and the tenure lasts. */
 export function persist<T>(parts: TenureParts, attempt: () => Promise<T>): Promise<T> {
   const { agent, clock, signal, tenure } = parts;
-  const when = (error: unknown): boolean => !agent.isStopped && mayPass(error);
-  return retry({ ...PAUSES, clock, signal, when }, () => {
+  let wait: WaitForRoom | null = null;
+  const when = (error: unknown): boolean => {
+    if (hasCode(error, 'disk-full')) {
+      wait ??= new WaitForRoom(parts);
+      wait.onRefusal();
+    }
+    return !agent.isStopped && mayPass(error);
+  };
+  const attempts = retry({ ...PAUSES, clock, signal, when }, () => {
     signal.throwIfAborted();
     if (tenure.isOver(agent.catalog)) throw deposed();
     return attempt();
-  }).catch((error: unknown) => {
+  });
+  const onDone = (result: T): T => {
+    wait?.end();
+    return result;
+  };
+  return attempts.then(onDone, (error: unknown) => {
+    wait?.end();
     // A failure that may pass is not the reason why the volume was closed.
     if (mayPass(error)) signal.throwIfAborted();
     throw error;

@@ -13,6 +13,7 @@ import { problemsOf } from '../../../base/pure/problems/list.ts';
 import { isOperational } from '../../../base/system/failures.ts';
 import type { Scope } from '../../../base/system/scope.ts';
 import type { Parts } from '../../../cluster/control/parts.ts';
+import { LAST_FILE_SHARE } from '../../../database/machine/full-disk.ts';
 import { SMALL_TRANSACTION_BYTES } from '../../../database/state/changed-pages.ts';
 import { failureOf } from '../../../database/state/failure.ts';
 import { isWitnessIn } from '../../../replication/raft/config.ts';
@@ -266,7 +267,9 @@ export class SpaceAccount {
     const needed = fullestNeeded(answering, voters.length) ?? own;
     const { node, bytes } = needed.bytes < own.bytes ? needed : own;
     const backlogBytes = this.#options.backlogBytes() + this.#bookedBytes;
-    const { spareBytes } = this.#parts.node.opened.storage.journal.status();
+    const { journal } = this.#parts.node.opened.storage;
+    const { spareBytes, usedShare } = journal.status();
+    const lastFileBytes = Math.floor((LAST_FILE_SHARE.ofMounts - usedShare) * journal.segmentBytes);
     return {
       node,
       activeNode: id,
@@ -274,7 +277,7 @@ export class SpaceAccount {
       sharedBytes: bytes,
       surplusBytes: bytes < ownBytes ? ownBytes - bytes : 0,
       backlogBytes,
-      spareBytes,
+      spareBytes: Math.max(spareBytes, lastFileBytes),
       metadata: this.metadata,
     };
   }
