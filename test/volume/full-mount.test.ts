@@ -2,14 +2,18 @@
 // Guards data: a mount starts and works on a disk without a free byte or inode.
 
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 
 import { Randomness, STREAM } from '../../sim/common/random.ts';
 import { SEGMENT_HEADER_BYTES } from '../../src/replication/journal/segment.ts';
 import { PAGE_BYTES } from '../../src/volume/core/protocol.ts';
+import type { MountedVolume } from '../../src/volume/fuse/channel.ts';
 import { readLentPages } from '../../src/volume/fuse/lent-pages.ts';
 import { ScratchFiles } from '../../src/volume/fuse/scratch-files.ts';
+import { makeStateFiles } from '../../src/volume/mount/state-files.ts';
+import { ownFoldersOf } from '../../src/volume/mount/volume-options.ts';
 import { poll } from '../cluster/poll.ts';
 import { Machines } from '../cluster/run/machines.ts';
 import { run } from '../fault/isolated.ts';
@@ -70,6 +74,30 @@ test('scratch files keep every byte while their disk fills and empties', () => {
   for (const [ino, model] of models.entries())
     assert.ok(model.equals(scratch.read(ino, { position: 0, length: MIB })));
   assert.ok(counts.lent > 50 && counts.refused > 50, JSON.stringify(counts));
+  return Promise.resolve();
+});
+
+test('a mount removes the state files that an earlier process of its node has left', () => {
+  mountDisk('/mnt');
+  mountDisk('/dev/shm');
+  fs.mkdirSync('/mnt/own');
+  fs.mkdirSync('/mnt/other');
+  leave('/mnt', { inodes: 0 });
+  const volumesOf = (node: string, name: string): MountedVolume[] => [
+    { name, ...ownFoldersOf(`/mnt/${node}`, name) } as MountedVolume,
+  ];
+  const leaveFolderOf = (node: string): string => {
+    const source = import.meta.resolve('../../src/volume/mount/state-files.ts');
+    const call = `makeStateFiles(${JSON.stringify(volumesOf(node, 'old'))})`;
+    const script = `console.log(require(new URL('${source}').pathname).${call})`;
+    return execFileSync(process.execPath, ['-e', script], { encoding: 'utf8' }).trim();
+  };
+  const folders = [leaveFolderOf('own'), leaveFolderOf('other')];
+  const living = String(makeStateFiles(volumesOf('own', 'shop')));
+  run('mount', '-o', `remount,${ROOMY}`, '/mnt');
+  folders.push(living);
+  assert.equal(makeStateFiles(volumesOf('own', 'stock')), null);
+  assert.deepEqual(folders.map(fs.existsSync), [false, true, true]);
   return Promise.resolve();
 });
 

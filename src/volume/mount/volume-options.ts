@@ -110,6 +110,11 @@ export function ownFoldersOf(
   return { scratch: `${own}/scratch`, local: `${own}/excluded` };
 }
 
+/** Reverses `ownFoldersOf`. */
+export function dataDirectoryOf({ scratch }: Pick<MountedVolume, 'scratch'>): string {
+  return path.resolve(scratch, '../../..');
+}
+
 /** Returns a pattern relative to a volume, or null if it is for other files. */
 export function patternIn(volume: FolderPlace, pattern: string): string | null {
   return pattern.startsWith('**/')
