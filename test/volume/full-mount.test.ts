@@ -177,7 +177,7 @@ test('the volume of an application is readable on a full disk, and its files can
   );
 });
 
-test('with one file of the journal, files can go, and then a volume says that it waits', async () => {
+test('with one file of the journal, files can go, and a volume reports its wait', async () => {
   await using machines = await Machines.make(1);
   const disk = machines.path(0, 'disk');
   mountDisk(disk);

@@ -101,7 +101,7 @@ export class NodeProgress {
     if (head !== undefined) this.#look(head.lineage, hasHappened);
   }
 
-  /** The node has removed the entries of a group after `index`, which it may have applied before. */
+  /** The node has removed the entries of a group after `index`. It may have applied them. */
   onGivenUp(group: GroupId, index: number): void {
     this.applied.set(group, Math.min(index, this.applied.get(group) ?? 0));
   }

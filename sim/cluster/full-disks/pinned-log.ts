@@ -28,20 +28,28 @@ export async function restartOnPinnedLog(scene: FullScene, saved: Saved): Promis
   const [worker, small] = steps.draw.shuffle(steps.hosts) as [Machine, Machine];
   await pinLog(scene, { worker, small, saved });
   scene.diskOf(small).leave(2 * LARGE_BYTES);
-  small.start();
-  await world.sleep(STEP_MS);
   for (let round = 0; round < 2; round++) {
+    await scene.restart([small]);
+    await wakeVolume(scene, small);
+    await world.sleep(STEP_MS);
     copyDisk(steps.cluster, small);
     if (!scene.reports(small, BEHIND)) world.violate('room', `${small.id} is not behind`);
     if (saved === 'metadata' && scene.reports(small, STATE_LOST))
       world.violate('recovery', `${small.id} has given up its state, and nobody needed it`);
     if (saved === 'file' && !scene.reports(small, STATE_LOST))
       world.violate('recovery', `${small.id} does not say that its state may be lost`);
-    await scene.restart([small]);
-    await world.sleep(STEP_MS);
   }
   await scene.finish();
   if (scene.reports(small, STATE_LOST)) world.violate('room', `${small.id} keeps ${STATE_LOST}`);
+}
+
+/** A database that sleeps applies nothing, and so lacks no room. */
+async function wakeVolume({ steps }: FullScene, machine: Machine): Promise<void> {
+  await steps.insist(machine, 'wake the volume', () => {
+    const { node, agent } = steps.partsOf(machine);
+    for (const id of agent.catalog.volumes.keys()) node.host.groups.wake(id);
+    return Promise.resolve();
+  });
 }
 
 interface Cast {

@@ -39,7 +39,10 @@ export interface FullDiskParts {
  * A volume may use this much of the journal's last file, because deleting files may be its only way
  * out. A leader takes more than a mount admits, so that an admitted call ends.
  */
-export const LAST_FILE_SHARE = { ofMounts: 3 / 8, ofLeaders: 7 / 16 } as const;
+export const LAST_FILE_SHARE: Readonly<Record<'ofMounts' | 'ofLeaders', number>> = {
+  ofMounts: 3 / 8,
+  ofLeaders: 7 / 16,
+};
 
 /** A transaction may always change this much. */
 const SMALL_CHANGE_BYTES = 1_048_576;

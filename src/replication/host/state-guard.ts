@@ -11,7 +11,7 @@ export interface StateGuard {
   beforeSnapshot(group: GroupId): Promise<Disposable> | null;
   /** Called when a snapshot or the blobs of an entry were refused for lack of disk space. */
   onNoRoom(group: GroupId): void;
-  /** Whether the entries of a group after `after` may be removed in this turn. If not, ask again. */
+  /** Whether the entries of a group after `after` may go in this turn. If not, ask again. */
   mayGiveUp(group: GroupId, after: Index): boolean;
   /** Whether the node must take no further entries of a group. */
   holdsBack(group: GroupId): boolean;
