@@ -123,7 +123,7 @@ export interface OpenDatabaseOptions {
   readonly makeRecorder?: DatabaseMachineOptions['makeRecorder'];
   readonly admitChange?: DatabaseMachineOptions['admitChange'];
   readonly refusalOfBlobs?: DatabaseMachineOptions['refusalOfBlobs'];
-  readonly refusalOfSize?: DatabaseMachineOptions['refusalOfSize'];
+  readonly largeWrites?: DatabaseMachineOptions['largeWrites'];
   readonly isAlone?: DatabaseMachineOptions['isAlone'];
   readonly handOverChanges?: DatabaseMachineOptions['handOverChanges'];
   readonly onSnapshot?: DatabaseMachineOptions['onSnapshot'];
@@ -193,7 +193,7 @@ function machineOn(main: MainFile, options: OpenDatabaseOptions): DatabaseMachin
     makeRecorder: options.makeRecorder,
     admitChange: options.admitChange,
     refusalOfBlobs: options.refusalOfBlobs,
-    refusalOfSize: options.refusalOfSize,
+    largeWrites: options.largeWrites,
     isAlone: options.isAlone,
     handOverChanges: options.handOverChanges,
     onSnapshot: options.onSnapshot,

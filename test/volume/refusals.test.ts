@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict';
 import { rmSync, statSync } from 'node:fs';
 
-import { numberIn, send, write } from '../fault/sql.ts';
+import { numberIn, send } from '../fault/sql.ts';
 import { BulkWriter, fillOf, ROWS_PER_MIB } from './bulk-writer.ts';
 import { runHere } from './commands.ts';
 import { ALL, HOLDER, MIB, SMALL, SmallSite, THIRD } from './small-site.ts';
@@ -27,13 +27,18 @@ const REQUEST_MS = 30_000;
 test('a SQL client learns why its write is refused, and the nodes keep their history', async () => {
   await using site = await SmallSite.start({ third: 'voter' });
   const writer = await BulkWriter.start(site, 'sql');
-  const insert = async (): Promise<string> =>
-    (await write(site.machines.url(HOLDER), [fillOf(60)], REQUEST_MS)).text;
+  const insert = async (): Promise<string> => {
+    const url = `${site.machines.url(HOLDER)}/db/execute?error_codes`;
+    const { text } = await send(url, JSON.stringify([fillOf(60)]), REQUEST_MS);
+    assert.match(text, /"code":"SQLITE_FULL"/);
+    return text;
+  };
 
   await step('the leader lacks the room', async () => {
     const moment = await deleteFile(site);
     site.leaveEach([SHORT_MIB, HISTORY_MIB, HISTORY_MIB]);
     assert.match(await insert(), /\d+ bytes are free.*split the request/);
+    await awaitLimit(site, 'm0');
     await expectFile(site, [SMALL, THIRD], moment);
   });
 
@@ -43,6 +48,15 @@ test('a SQL client learns why its write is refused, and the nodes keep their his
     site.leaveEach([HISTORY_MIB, SHORT_MIB, SHORT_MIB]);
     assert.match(await insert(), /needs 1\d\d MiB on a majority, and m\d has \d+ MiB.*split the/);
     await expectFile(site, [HOLDER], moment);
+  });
+
+  await step('a transaction of the size that the problem names fits', async () => {
+    assert.equal(await writer.run(fillOf(await awaitLimit(site, 'm[12]'))), 'done');
+    site.freeAll();
+    await site.poll('the deletion', {
+      ask: () => writer.run('DELETE FROM bulk'),
+      fits: (told) => told === 'done',
+    });
   });
 
   await step('VACUUM and DROP COLUMN fit', () => rewriteTable(site, writer, 30));
@@ -71,6 +85,18 @@ test('with a witness, a refused commit is a problem, and deletes no history', as
 
   await step('VACUUM and DROP COLUMN fit', () => rewriteTable(site, writer, 60));
 });
+
+/** Waits until `status` reports a refusal for the disk of `node`. Returns the MiB that fit. */
+async function awaitLimit(site: SmallSite, node: string): Promise<number> {
+  const problem = new RegExp(
+    `main has refused a transaction.* ${node} had room for only (\\d+) MiB`,
+  );
+  const { stdout } = await site.poll('the problem', {
+    ask: () => runHere(['status', '--url', site.machines.url(THIRD)]),
+    fits: (ran) => problem.test(ran.stdout),
+  });
+  return Number(problem.exec(stdout)?.[1]);
+}
 
 /** Deletes a file of the volume, on disks with room. Returns a time at which it existed. */
 async function deleteFile(site: SmallSite): Promise<string> {

@@ -55,7 +55,7 @@ export const FULL_DISK_BUGS: Readonly<Record<string, Bug>> = {
   ]),
   'full-disks: a leader with room fills the other voters': bugOf('small-writes', [
     'cluster/local/majority-room.ts',
-    ' ?? fullVoters.reserveFor(group)',
+    ' ?? this.#reserveOfVoters(group)',
     '',
   ]),
   'full-disks: a full node waits for the log that has its deletions': bugOf('own-data', [

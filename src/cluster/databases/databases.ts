@@ -37,6 +37,7 @@ import type {
   SinkPosition,
   Where,
 } from '../local/registry.ts';
+import { reportRefusedCopy } from '../local/room-refusals.ts';
 import { Placements } from '../placement/commands.ts';
 import { CatalogUsers } from '../users/catalog-users.ts';
 import type { Users } from '../users/users.ts';
@@ -247,7 +248,7 @@ export class NodeDatabases implements DatabaseRegistry {
   }
 
   async restore(name: string, request: RestoreRequest): Promise<Restored> {
-    const restored = await this.#entered.past.restore(name, request);
+    const restored = await this.#copy('restore', name, this.#entered.past.restore(name, request));
     await this.renewCodes(name);
     return restored;
   }
@@ -336,15 +337,26 @@ export class NodeDatabases implements DatabaseRegistry {
   }
 
   fork(name: string, to: string, request: PastRequest = { at: null }): Promise<DatabaseInfo> {
-    return forkDatabase(this.#management, name, { ...request, to });
+    return this.#copy('fork', name, forkDatabase(this.#management, name, { ...request, to }));
   }
 
   load(...request: Parameters<DatabaseRegistry['load']>): ReturnType<DatabaseRegistry['load']> {
-    return loadDatabase(this.#management, request);
+    return this.#copy('load', request[0], loadDatabase(this.#management, request));
   }
 
   add(...request: Parameters<DatabaseRegistry['add']>): ReturnType<DatabaseRegistry['add']> {
-    return addToDatabase(this.#management, request);
+    return this.#copy('load', request[0], addToDatabase(this.#management, request));
+  }
+
+  /** Makes a problem of a copy that is refused for room. */
+  async #copy<T>(verb: string, name: string, copying: Promise<T>): Promise<T> {
+    try {
+      return await copying;
+    } catch (error) {
+      const attempt = `${verb} the database ${name}`;
+      reportRefusedCopy(this.#ports.logger, { subject: name, attempt }, error);
+      throw error;
+    }
   }
 
   #describe(name: string, record: DatabaseRecord | null): DatabaseInfo {

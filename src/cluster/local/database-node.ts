@@ -47,10 +47,9 @@ import { assembleDatabase } from './assemble-database.ts';
 import { hooksOf } from './database-hooks.ts';
 import { DatabaseRules } from './database-rules.ts';
 import { followFreeLine } from './follow-free-line.ts';
-import { FullVoters } from './full-voters.ts';
 import { askGrpcAddress, tellGrpcAddress } from './grpc-address.ts';
 import { importInitial } from './initial-file.ts';
-import { answerRoom, roomChecksOf } from './majority-room.ts';
+import { MajorityRoom } from './majority-room.ts';
 import { storedDataOf } from './node-logs.ts';
 import { type NodeOptions, REPLACE_AFTER_MS } from './node-options.ts';
 import { databaseStatus } from './node-status.ts';
@@ -69,7 +68,6 @@ export interface DatabaseNodeEvents {
 export class DatabaseNode {
   readonly clock: ClusterClock;
   readonly uploads: UploadParts;
-  readonly fullVoters: FullVoters;
   readonly wholeCopies: WholeCopies;
   readonly thresholds: typeof THREADED_SQL;
   readonly history: HistoryStore;
@@ -95,6 +93,7 @@ export class DatabaseNode {
   readonly #node: OpenedNode;
   readonly #machines: ReadonlyMap<GroupId, DatabaseMachine>;
   readonly #pool: WorkerPool;
+  readonly #room: MajorityRoom;
   readonly #held = new Map<GroupId, HeldDatabase>();
   readonly #awake = new Map<GroupId, HeldDatabase>();
   readonly #limits = new Map<GroupId, DatabaseLimits>();
@@ -140,8 +139,11 @@ export class DatabaseNode {
     this.#inherited = new Set([...logs, ...storage.directory.groups]);
     node.host.groups.wakes.onRefused = (id, error) => this.#held.get(id)?.refuseWaiting(error);
     tellGrpcAddress(node.calls, options.grpcAddress ?? '');
-    answerRoom(node);
-    this.fullVoters = new FullVoters(node);
+    this.#room = new MajorityRoom(node, {
+      logger,
+      nameOf: (group) => this.rules.nameOf(group),
+      completeIndexOf: (group) => machines.get(group)?.changedIndex ?? 0,
+    });
   }
 
   /**
@@ -182,7 +184,7 @@ export class DatabaseNode {
         await finished(opened().history.reinstate(group, place.directory));
         const past = hooksOf(opened(), group, place.directory);
         const refusalOfBlobs = (field: Uint8Array) => opened().blobs.refusalOf(group, field);
-        const room = roomChecksOf(opened(), group);
+        const room = opened().#room.checksOf(group);
         const rules = opened().rules.of(group);
         const given = { ...place, ...common, ...past, ...room, limits, rules, refusalOfBlobs };
         const machine = await openDatabase({ ...given, isInternal: group === CLUSTER_GROUP });

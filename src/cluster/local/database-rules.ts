@@ -80,6 +80,11 @@ export class DatabaseRules {
     known.allowsQuotedStrings = settings.doubleQuotedStrings !== false;
   }
 
+  /** Returns the name that `configure` has last given a group, or null. */
+  nameOf(group: GroupId): string | null {
+    return this.#known.get(group)?.name ?? null;
+  }
+
   /** Forgets a group that has left this node. */
   delete(group: GroupId): void {
     this.#known.delete(group);

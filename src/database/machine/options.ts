@@ -13,6 +13,7 @@ import type { Recorder } from '../history/recorder.ts';
 import type { LongWork } from '../state/long-work.ts';
 import type { SharedSqlite } from '../state/shared-sqlite.ts';
 import type { FullDiskParts } from './full-disk.ts';
+import type { LargeWrites } from './room-check.ts';
 
 /** Options of `DatabaseMachine`. */
 export interface DatabaseMachineOptions {
@@ -56,8 +57,8 @@ export interface DatabaseMachineOptions {
   readonly onDamagedPage?: (() => void) | undefined;
   /** Returns why a request with these uses of blobs cannot run yet, or null. */
   readonly refusalOfBlobs?: ((field: Uint8Array) => QuorliteError | null) | undefined;
-  /** Returns why the others cannot take a write that needs `bytes` of each disk, or null. */
-  readonly refusalOfSize?: ((bytes: number) => Promise<QuorliteError | null>) | undefined;
+  /** Default: the other nodes have room for any transaction. */
+  readonly largeWrites?: LargeWrites | undefined;
   /** See `KeptChangesOptions`. */
   readonly handOverChanges?: (() => void) | undefined;
 }

@@ -17,6 +17,7 @@ import type { Header } from '../state/header.ts';
 import type { Written } from '../state/long-work.ts';
 import { PackedBodies, tooLargeForFullDisk } from '../state/packed-bodies.ts';
 import { bytesAllowed } from '../state/settings.ts';
+import { RoomCheck } from './room-check.ts';
 import {
   Transaction,
   type TransactionParts,
@@ -56,9 +57,12 @@ class PageTransaction {
   readonly #parts: PageTransactionParts;
   readonly #bodies: PackedBodies;
   readonly #rows: PackedBody[] = [];
+  /** Null on a volume, whose mount has got the room for its commit, and cannot take it back. */
+  readonly #room: RoomCheck | null;
   readonly #changeBytesMax: number;
   #changedBytes = 0;
   #isLocked = false;
+  #isAbandoned = false;
   /** The highest page that has arrived. */
   #page = 0;
   /** The size of the database after the commit. */
@@ -68,9 +72,9 @@ class PageTransaction {
 
   constructor(parts: PageTransactionParts) {
     this.#parts = parts;
-    // A mount has got the room for its commit, and cannot take it back.
     const isOfVolume = parts.now().header?.isOfVolume === true;
-    this.#changeBytesMax = isOfVolume ? Infinity : parts.fullDisk.changeBytesMax;
+    this.#room = isOfVolume ? null : new RoomCheck(parts);
+    this.#changeBytesMax = this.#room?.changeBytesMax ?? Infinity;
     const freeBytes = (): number => parts.roomBytes?.() ?? Infinity;
     this.#bodies = new PackedBodies(freeBytes, { keepsUnpacked: isOfVolume });
     this.#pageCount = parts.versions.pageCount;
@@ -78,7 +82,7 @@ class PageTransaction {
     this.#isOfVolume = isOfVolume;
   }
 
-  /** Runs the next request, and calls `done` at once. */
+  /** Runs the next request. Only a large commit calls `done` later, unless `abandon` comes first. */
   run(
     { work }: TransactionRequest,
     _context: WriteContext,
@@ -90,13 +94,19 @@ class PageTransaction {
     } catch (cause) {
       const error = QuorliteError.from(cause, 'disk');
       this.#parts.onFailure(error);
+      this.#room?.onFailure(error);
       written = writtenOf(error, 'none');
     }
-    done(written);
+    if (this.#room === null) return done(written);
+    this.#room.admit(written, (refusal) => {
+      if (!this.#isAbandoned) done(refusal === null ? written : writtenOf(refusal, 'none'));
+    });
   }
 
   /** The next transaction in the log discards the entries of this one. */
-  abandon(): void {}
+  abandon(): void {
+    this.#isAbandoned = true;
+  }
 
   #take(request: PageRequest | null): Written {
     if (request === null) return NOTHING;
@@ -179,9 +189,9 @@ class PageTransaction {
     const { limits, now } = this.#parts;
     const isWhole = this.#pageCount <= Math.max(this.#page, this.#oldPageCount);
     check(isWhole, `the pages after page ${this.#page} are missing`);
-    const bodies = this.#bodies.all;
+    const { all: bodies, diskBytes } = this.#bodies;
     const rows = limits().changes ? this.#rows : null;
-    return { ...writtenOf(now().applied + bodies.length, 'none'), bodies, rows };
+    return { ...writtenOf(now().applied + bodies.length, 'none'), bodies, diskBytes, rows };
   }
 }
 

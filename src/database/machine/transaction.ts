@@ -19,7 +19,6 @@ import type { DatabaseLimits } from '../../sqlite/request/database-settings.ts';
 import { encodeWork } from '../../sqlite/request/encode.ts';
 import { ENDED, keptIdOf, withKeptId } from '../../sqlite/request/kept-temporary.ts';
 import { takeSession, withSession } from '../../sqlite/request/session-state.ts';
-import { SMALL_TRANSACTION_BYTES } from '../state/changed-pages.ts';
 import type { LocalSqlite } from '../state/local-sqlite.ts';
 import {
   type EarlierRequest,
@@ -31,7 +30,7 @@ import {
 } from '../state/long-work.ts';
 import { packSettings } from '../state/settings.ts';
 import type { TemporarySessions } from '../state/temporary-store.ts';
-import type { FullDiskRules } from './full-disk.ts';
+import { RoomCheck, type RoomCheckParts } from './room-check.ts';
 
 /**
  * A transaction moves after this many requests, or this long in SQLite. That limits the work that
@@ -56,7 +55,7 @@ export interface TransactionRequest {
 export type WriteContext = Pick<LongWrite, 'settings' | 'clockMs'>;
 
 /** What the transactions of one database use. */
-export interface TransactionParts {
+export interface TransactionParts extends RoomCheckParts {
   /** See `LongWrite.term`. */
   term: number;
   readonly sqlite: LocalSqlite;
@@ -67,9 +66,6 @@ export interface TransactionParts {
   readonly writeTimeoutMs: number;
   readonly limits: () => DatabaseLimits;
   readonly roomBytes?: () => number;
-  /** See `DatabaseMachineOptions`. */
-  readonly refusalOfSize?: ((bytes: number) => Promise<QuorliteError | null>) | undefined;
-  readonly fullDisk: Pick<FullDiskRules, 'changeBytesMax' | 'fullVoter'>;
   /** Returns the committed PRAGMA values while some entry is uncommitted, and otherwise null. */
   readonly behind: () => number | null;
   /** Called when a worker thread fails. The client also receives the error. */
@@ -96,13 +92,12 @@ interface OnMain {
  */
 export class Transaction {
   readonly #parts: TransactionParts;
-  /** The limit at its start. Its own temporary files may fill the disk later. */
-  readonly #changeBytesMax: number;
+  readonly #room: RoomCheck;
   #place: Place = { kind: 'main', earlier: [], spentMs: 0 };
 
   constructor(parts: TransactionParts) {
     this.#parts = parts;
-    this.#changeBytesMax = parts.fullDisk.changeBytesMax;
+    this.#room = new RoomCheck(parts);
   }
 
   /** Runs the next request. Calls `done`, possibly at once, unless `abandon` comes first. */
@@ -194,7 +189,7 @@ export class Transaction {
       statementMs: Math.min(timeoutMs, statementTimeoutMs || writeTimeoutMs),
       maxBytes,
       freeBytes: roomBytes?.() ?? Infinity,
-      changeBytesMax: this.#changeBytesMax,
+      changeBytesMax: this.#room.changeBytesMax,
       version: pin.version,
       pageCount: pin.pageCount,
       recordsRows: changes,
@@ -211,12 +206,15 @@ export class Transaction {
     };
     const cancel = longWork.write(job, timeoutMs, {
       resolve: (written) =>
-        this.#askOthers(written, (refusal) => {
-          if (refusal === null) accept(written);
-          else answer(failedWrite(job, refusal));
+        this.#room.admit(written, (refusal) => {
+          if (refusal === null) return accept(written);
+          // The worker's cache has the changes. An abandoned transaction has told it so already.
+          if (this.#place.kind !== 'ended') this.#parts.term++;
+          answer(failedWrite(job, refusal));
         }),
       reject: (error) => {
         onFailure(error);
+        this.#room.onFailure(error);
         const written = failedWrite(job, error);
         if (!hasCode(error, 'session-ended')) return answer(written);
         if (id !== null) sessions.close(id);
@@ -224,17 +222,6 @@ export class Transaction {
       },
     });
     if (leavesOpen(job)) caller?.onDisconnect(cancel);
-  }
-
-  /** Finds out whether the other nodes have room for a write. A small one is answered at once. */
-  #askOthers({ diskBytes = 0 }: Written, done: (refusal: QuorliteError | null) => void): void {
-    const { refusalOfSize } = this.#parts;
-    if (refusalOfSize === undefined || diskBytes <= SMALL_TRANSACTION_BYTES) return done(null);
-    void refusalOfSize(diskBytes).then((refusal) => {
-      // The worker's cache has the changes. An abandoned transaction has told it so already.
-      if (refusal !== null && this.#place.kind !== 'ended') this.#parts.term++;
-      done(refusal);
-    });
   }
 
   #end(): void {

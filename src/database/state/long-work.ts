@@ -1,4 +1,4 @@
-import { QuorliteError } from '../../base/pure/errors.ts';
+import { hasCode, QuorliteError } from '../../base/pure/errors.ts';
 import type { Settle } from '../../base/pure/settle.ts';
 import type { TransactionState } from '../../replication/replica/machine.ts';
 import type { LeftTemporary, Unfinished, ConnectionWork } from '../../sqlite/execute/work.ts';
@@ -9,6 +9,7 @@ import { withSession } from '../../sqlite/request/session-state.ts';
 import { createRowsWriter } from '../../sqlite/result/create-writer.ts';
 import { formatFromNumber, formatToNumber, PLAIN_FORMAT } from '../../sqlite/result/format.ts';
 import { mayEnd, startsWith } from '../../sqlite/text/control.ts';
+import { RESULT } from '../../sqlite/wasm/errors.ts';
 import type { PackedBody } from './entry.ts';
 
 /** A read that runs on a worker thread because it is too slow or unsuitable for the main thread. */
@@ -87,7 +88,7 @@ export interface Written {
    * thread ran the write, and so holds its changes.
    */
   readonly bodies: readonly PackedBody[] | null;
-  /** What `bodies` and their checkpoint take of each disk, if a worker has made them. */
+  /** What `bodies` and their checkpoint take of each disk, if they end a transaction. */
   readonly diskBytes?: number;
   /** The changed rows, in order, or null if they were not recorded. */
   readonly rows: readonly PackedBody[] | null;
@@ -128,10 +129,11 @@ export interface LongWork {
 export function failedWrite(job: LongWrite, error: Error): Written {
   const { work, from, continues } = job;
   const { message } = error;
+  const code = hasCode(error, 'disk-full') ? RESULT.full : null;
   const writer = createRowsWriter(formatFromNumber(work.format));
   if (from !== null) writer.resume(from.results);
   const count = work.transaction ? 1 : work.statements.length - (from?.place.text ?? 0);
-  for (let at = 0; at < count; at++) writer.error({ message, code: null }, false);
+  for (let at = 0; at < count; at++) writer.error({ message, code }, false);
   const [before, after] = [work.session, from?.session ?? null];
   const plain = writer.finish();
   const results =

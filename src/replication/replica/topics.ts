@@ -122,7 +122,7 @@ export const TOPIC = {
   departureCheck: 161,
   /** Asks a node whether it lacks the disk space to keep up. */
   lacksRoom: 162,
-  /** Asks a node how large a transaction its disk could take. */
+  /** Claims disk space for a transaction. The answer says how much the node has found. */
   transactionRoom: 163,
   /** Tells the other nodes what a node with a full disk has left. */
   fullDisk: 164,

@@ -15,6 +15,7 @@ import { volumeOfOperation } from '../../cluster/catalog/volume-rules.ts';
 import { STEP_MS } from '../../cluster/control/parts.ts';
 import { Peers, refuseIfSick } from '../../cluster/control/peers.ts';
 import type { ClusterParts } from '../../cluster/databases/cluster-parts.ts';
+import { reportRefusedCopy } from '../../cluster/local/room-refusals.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import { isSwitching } from '../tables/databases.ts';
 import { askedText } from './asked-moment.ts';
@@ -127,6 +128,8 @@ export class VolumeRestores {
     }
     await table.change(failRestore(token, failure), STEP_MS);
     logger.warn?.('A restore is refused', { reason: failure.message });
+    const request = { subject: [...volumes].join(', '), attempt: `restore ${describe(plan)}` };
+    for (const error of failures.values()) reportRefusedCopy(logger, request, error);
   }
 
   async #attempt(token: string): Promise<Uint8Array> {

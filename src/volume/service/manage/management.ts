@@ -6,6 +6,7 @@ import type { DatabaseRecord } from '../../../cluster/catalog/records.ts';
 import { configure } from '../../../cluster/catalog/transitions.ts';
 import { droppedMetadataIn } from '../../../cluster/catalog/volume-rules.ts';
 import { STEP_MS } from '../../../cluster/control/parts.ts';
+import { reportRefusedCopy } from '../../../cluster/local/room-refusals.ts';
 import { ARCHIVING_MS } from '../../../database/history/free-line.ts';
 import { timeText } from '../../../database/history/moment.ts';
 import { Pace } from '../../../database/history/pace.ts';
@@ -338,6 +339,7 @@ export class VolumeManagement {
       await this.#parts.attachments.checkFit(attempt);
       return await work();
     } catch (cause) {
+      reportRefusedCopy(this.#parts.logger, { subject: volume, attempt }, cause);
       if (!(cause instanceof QuorliteError) || cause.message.startsWith('Cannot ')) throw cause;
       throw new QuorliteError(cause.code, `Cannot ${attempt}: ${cause.message}`, { cause });
     }

@@ -34,6 +34,15 @@ export const NODE_PROBLEMS = {
     ends: { by: 'cause', when: 'there is room' },
     page: 'recovery.md',
   },
+  'refused-for-room': {
+    level: 'warning',
+    check: 'space',
+    title: 'A large transaction, load, upload, fork or restore was refused for lack of disk space',
+    remedy: 'Free disk space or enlarge the disks, and repeat the request',
+    ends: { by: 'quiet', afterMs: 3_600_000, whyNoLoss: 'The client has got an error' },
+    page: 'runbook/QuorliteDiskFull.md',
+    follows: { anywhere: ['disk-full'], isTold: true },
+  },
   'consistent-state-lost': {
     level: 'error',
     check: 'recovery',
