@@ -182,6 +182,8 @@ export interface Plan {
   readonly hasLargeCommits?: true;
   /** The bytes that each node has for all logs, and for all recent pages. Default: plenty. */
   readonly memory?: Readonly<Record<'logs' | 'pages', number>>;
+  /** The memory for the pages of one database. Default: 1 MiB. */
+  readonly pageMemoryBytes?: number;
   /** Gives the volume clients of the proxy, which holds answers with or without `--gate`. */
   readonly proxy?: 'hold' | 'gate';
   /** The volume's setting, unless that is `strict`. */

@@ -73,7 +73,7 @@ function sqlOf(
   const directory = temporaryDirectory();
   return {
     random,
-    pageMemoryBytes: 1_048_576,
+    pageMemoryBytes: world.plan.pageMemoryBytes ?? 1_048_576,
     pageFrames: new PageFrames(world.plan.memory?.pages ?? Infinity),
     pageCache: new PageCache({ bytes: 65_536, fileBytesMin: 0 }),
     spillPath: (path) => `${directory}/${lifetime.serial}-${encodeURIComponent(path)}`,

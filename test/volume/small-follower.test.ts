@@ -7,7 +7,7 @@ import { until } from '../cluster/nodes.ts';
 import { BulkWriter } from './bulk-writer.ts';
 import { runHere } from './commands.ts';
 import { HOLDER, MIB, roomForCopy, SMALL, SmallSite } from './small-site.ts';
-import { volumeTests } from './volume-test.ts';
+import { step, volumeTests } from './volume-test.ts';
 
 const test = volumeTests(import.meta.filename, 'sqlite3 -version');
 
@@ -40,6 +40,30 @@ test('a follower without room for a request is no copy, until its disk holds one
   await leaveBehind(site, writer);
   site.resize(SMALL, usedBytes + roomForCopy(COMMIT_MIB));
   await awaitHealing(site, writer);
+
+  await step('a node that cannot open a new database says so, until it has room', async () => {
+    site.freeAll();
+    await site.awaitRest();
+    site.leaveInodes(SMALL, 0);
+    const created = await runHere([
+      'database',
+      'create',
+      'new',
+      '--url',
+      site.machines.url(HOLDER),
+    ]);
+    assert.equal(created.code, 0, created.stderr);
+    await site.poll(BEHIND, {
+      ask: () => site.problemsOf(SMALL),
+      fits: (kinds) => kinds?.includes(BEHIND) === true,
+    });
+    await site.poll('a report without health', {
+      ask: () => site.redundancyAt(HOLDER),
+      fits: (report) => report !== null && report.state !== 'healthy',
+    });
+    site.leaveInodes(SMALL, 10_000);
+    await awaitHealing(site, writer);
+  });
 });
 
 test('a follower that its own data has filled gets the deletion, and has room again', async () => {

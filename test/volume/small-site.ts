@@ -153,6 +153,12 @@ export class SmallSite implements AsyncDisposable {
     run('mount', '-o', `remount,size=${bytes}`, this.#diskOf(at));
   }
 
+  /** Another program takes or frees inodes, so that `count` are free. */
+  leaveInodes(at: number, count: number): void {
+    const { files, ffree } = statfsSync(this.#diskOf(at));
+    run('mount', '-o', `remount,nr_inodes=${files - ffree + count}`, this.#diskOf(at));
+  }
+
   /** The other program frees all that it has taken. */
   freeAll(): void {
     for (const at of ALL) this.resize(at, DISK_BYTES);

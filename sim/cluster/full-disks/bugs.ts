@@ -68,6 +68,11 @@ export const FULL_DISK_BUGS: Readonly<Record<string, Bug>> = {
     'if (shrinks) ',
     'if (false) ',
   ]),
+  'full-disks: a catalog without room stops the node': bugOf('catalog', [
+    'database/open.ts',
+    'options.reserve !== undefined;',
+    'options.reserve !== undefined && options.isInternal !== true;',
+  ]),
   'full-disks: pages take the room of their checkpoint': bugOf('unapplied-witness', [
     MACHINE,
     '|| !room.isOverdrawn()',

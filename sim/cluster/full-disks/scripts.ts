@@ -2,6 +2,7 @@
 
 import { FREE_BYTES } from '../../../src/base/disk/free-space.ts';
 import { must } from '../../../src/base/pure/assert.ts';
+import { valueOf } from '../attach/scene.ts';
 import type { Machine } from '../machine.ts';
 import { AMPLE_BYTES } from './disks.ts';
 import { ORDERS } from './orders.ts';
@@ -21,6 +22,9 @@ const SMALL_WRITES_MAX = 200;
 const SMALL_COPY_BYTES = 50_000;
 
 const OFFER_MS = 15_000;
+
+/** So many volumes with long patterns exceed the memory for the catalog's pages. */
+const WORDY_VOLUMES = 10;
 
 /** A large commit is ready to begin on the machine that leads its database. */
 interface Prepared {
@@ -158,6 +162,23 @@ export async function restartWithoutRoom(scene: FullScene): Promise<void> {
     await steps.pause(2000);
   }
   await scene.checkCopies();
+  await scene.finish();
+}
+
+/** The catalog's pages outgrow the memory of a node without a free byte. It must wait for room. */
+export async function outgrowCatalog(scene: FullScene): Promise<void> {
+  const { steps, world } = scene;
+  const leader = await steps.leaderOf(ORDERS);
+  const full = followerOf(scene, leader);
+  scene.diskOf(full).takeAll();
+  const exclude = Array.from({ length: 100 }, (_, at) => `${at}`.padEnd(255, 'x'));
+  for (let at = 0; at < WORDY_VOLUMES; at++) {
+    const request = { volume: `wordy${at}`, settings: { exclude }, source: null };
+    valueOf(await steps.ask(leader, 'create', ({ management }) => management.create(request)));
+  }
+  await scene.restart([full]);
+  await steps.pause(5000);
+  if (!scene.reports(full, BEHIND)) world.violate('room', `${full.id} does not say that it waits`);
   await scene.finish();
 }
 

@@ -14,6 +14,7 @@ import {
   fillMajority,
   leaveFollowerBehind,
   loseLeaderMeanwhile,
+  outgrowCatalog,
   outgrowFollower,
   restartWithoutRoom,
   takeRoomMidway,
@@ -30,6 +31,9 @@ const LONG_LOGS: Partial<Plan> = { trailingBytes: 8_000_000, missedBytesMax: 10_
 
 /** A recovery judges the node's disk, on which only the pin keeps an earlier state. */
 const RECOVERED: Partial<Plan> = { recoveries: 1, historyBytesMax: 0, losses: 0 };
+
+/** The journal's reserve then admits more changes than the memory holds. */
+const FEW_PAGES: Partial<Plan> = { pageMemoryBytes: 131_072 };
 
 const ROUTES = ['sql', 'volume'] as const;
 
@@ -64,6 +68,7 @@ export const FULL_DISK_STORIES: readonly Story[] = [
   storyOf('full-disks/lost-leader', HEAVY, loseLeaderMeanwhile),
   storyOf('full-disks/small-writes', HEAVY, fillMajority),
   storyOf('full-disks/own-data', EXACT, fillFollower, LONG_LOGS),
+  storyOf('full-disks/catalog', EXACT, outgrowCatalog, FEW_PAGES),
   storyOf('full-disks/restart', EXACT, restartWithoutRoom),
   ...(['metadata', 'file'] as const).map((saved) =>
     storyOf(
