@@ -1,4 +1,4 @@
-/** The problem `refused-for-room`. A volume's mount reports its refusals in `volume/store/space`. */
+/** The problem `refused-for-room`. A mount reports its refusals in `volume/store/space`. */
 
 import { hasCode, messageOf } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';

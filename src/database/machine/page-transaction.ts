@@ -82,7 +82,7 @@ class PageTransaction {
     this.#isOfVolume = isOfVolume;
   }
 
-  /** Runs the next request. Only a large commit calls `done` later, unless `abandon` comes first. */
+  /** Runs the next request. A large commit calls `done` later, unless `abandon` comes first. */
   run(
     { work }: TransactionRequest,
     _context: WriteContext,
