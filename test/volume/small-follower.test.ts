@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict';
 
 import { until } from '../cluster/nodes.ts';
+import { ask } from '../fault/sql.ts';
 import { BulkWriter } from './bulk-writer.ts';
 import { runHere } from './commands.ts';
 import { HOLDER, MIB, roomForCopy, SMALL, SmallSite } from './small-site.ts';
@@ -53,6 +54,7 @@ test('a follower without room for a request is no copy, until its disk holds one
       site.machines.url(HOLDER),
     ]);
     assert.equal(created.code, 0, created.stderr);
+    await ask(site.machines.url(HOLDER), 'execute?db=new', 'CREATE TABLE t (a)');
     await site.poll(BEHIND, {
       ask: () => site.problemsOf(SMALL),
       fits: (kinds) => kinds?.includes(BEHIND) === true,
