@@ -101,7 +101,8 @@ export class PageRoom {
   becomeWaiting(logBytes: number): void {
     const state = this.#state;
     const isSmall = logBytes === 0 && this.#isSmall;
-    const pagesBytes = this.#pages.diskBytes + (isSmall ? SMALL_MARGIN_BYTES : LEFT_BY_LEADER_BYTES);
+    const pagesBytes =
+      this.#pages.diskBytes + (isSmall ? SMALL_MARGIN_BYTES : LEFT_BY_LEADER_BYTES);
     const neededBytes = logBytes + (state.kind === 'waiting' ? state.neededBytes : pagesBytes);
     this.#state = { kind: 'waiting', neededBytes, isSmall, lackingBytes: 0 };
     this.#pages.clear();

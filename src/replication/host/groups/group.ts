@@ -47,9 +47,7 @@ export class Group {
     const made = makeReplica({
       ...parts,
       events: {
-        fatal: (error) => {
-          events.fatal(error);
-        },
+        fatal: (error) => events.fatal(error),
         onConfig: (config) => {
           events.onConfig(config);
           this.membership.onChange();
@@ -76,12 +74,12 @@ export class Group {
         onShortage: () => this.#waitForRoom(parts, events),
       },
     });
-    this.replica = made.replica;
+    const { replica } = made;
     const { electionTimeoutMs } = options;
-    const { replica } = this;
+    this.replica = replica;
     this.membership = new Membership({ ...parts, replica, clock, logger, electionTimeoutMs });
     this.#snapshots = new SnapshotTraffic({
-      replica: this.replica,
+      replica,
       machine,
       store: ports.snapshots,
       journal: ports.journal,

@@ -39,7 +39,9 @@ function offer(scope: Scope, events: string[], given: Partial<IntakePort>): Prom
       ...given,
     };
     const receiver = new SnapshotReceiver({ group: 1, store: STORE, port, scope, witness: null });
-    receiver.onPiece({ mark: { index: 10 }, size: SNAPSHOT_BYTES } as SnapshotPiece, ({ kind }) => end(kind));
+    receiver.onPiece({ mark: { index: 10 }, size: SNAPSHOT_BYTES } as SnapshotPiece, ({ kind }) =>
+      end(kind),
+    );
   });
 }
 
