@@ -22,6 +22,8 @@ const LARGE_BYTES = 2_600_000;
 /** Within this time, a node applies a commit, makes a checkpoint, or gives up entries. */
 const STEP_MS = 10_000;
 
+const WAKE_MS = 500;
+
 /** The checkpoint of the metadata shows the need, so the log stays. Otherwise the node warns. */
 export async function restartOnPinnedLog(scene: FullScene, saved: Saved): Promise<void> {
   const { steps, world } = scene;
@@ -30,8 +32,10 @@ export async function restartOnPinnedLog(scene: FullScene, saved: Saved): Promis
   scene.diskOf(small).leave(2 * LARGE_BYTES);
   for (let round = 0; round < 2; round++) {
     await scene.restart([small]);
-    await wakeVolume(scene, small);
-    await world.sleep(STEP_MS);
+    for (let ms = 0; ms < STEP_MS; ms += WAKE_MS) {
+      await wakeVolume(scene, small);
+      await world.sleep(WAKE_MS);
+    }
     copyDisk(steps.cluster, small);
     if (!scene.reports(small, BEHIND)) world.violate('room', `${small.id} is not behind`);
     if (saved === 'metadata' && scene.reports(small, STATE_LOST))
