@@ -36,6 +36,8 @@ export class ReplicaRoom {
   #refused: { readonly bytes: number } | null = null;
   /** The last call of `onRefusal`, with the end of the log at that time. */
   #refusal: { readonly last: Index; readonly at: number } | null = null;
+  /** The highest commit index that the replica has learnt of while it was short. */
+  #missedCommit: Index = 0;
 
   constructor(parts: ReplicaRoomParts) {
     this.#parts = parts;
@@ -48,7 +50,12 @@ export class ReplicaRoom {
 
   /** Whether any lack of room keeps the replica from being a copy. */
   get isBehind(): boolean {
-    return this.isShort || this.isRefusing || this.givenUpEnd !== null;
+    const { core, machine, applier } = this.#parts;
+    // A state machine that is not open applies nothing.
+    const reached = machine.room === undefined ? core.commit : applier.applied;
+    // A replica that goes on may run out of room again before it has caught up.
+    const isCatchingUp = reached < this.#missedCommit;
+    return this.isShort || isCatchingUp || this.isRefusing || this.givenUpEnd !== null;
   }
 
   /** Whether `onRefusal` was called lately, and the log has not grown since. */
@@ -91,26 +98,16 @@ export class ReplicaRoom {
   /** Whether the core may get a message. A leader repeats the entries that get no reply. */
   admits(message: CoreMessage): boolean {
     if (message.kind !== 'append' && message.kind !== 'forward') return true;
-    const { entries } = message;
-    // A reply to a bare probe would make the leader send a whole window in vain.
-    if (entries.length === 0) return !this.isShort;
-    const bytes = commandBytesOf(entries);
-    // A new leader needs its first entry on a majority before it serves reads.
-    if (bytes === 0) return true;
-    if (this.cannotApply) return false;
-    if (this.#parts.port.admitsToLog?.(bytes) !== false) {
-      this.#refused = null;
-      return true;
-    }
-    this.#refused = { bytes };
-    this.#parts.onShortage();
-    return false;
+    const isAdmitted = this.#admitsEntries(message.entries);
+    if (!isAdmitted && message.kind === 'append') this.#onMissed(message.commit);
+    return isAdmitted;
   }
 
   /** Goes on as far as the disk has room again. @throws {QuorliteError} `disk` */
   retry(): void {
-    const { machine, applier, port, isIntact } = this.#parts;
+    const { core, machine, applier, port, isIntact } = this.#parts;
     const refused = this.#refused;
+    if (this.isShort) this.#onMissed(core.commit);
     if (refused !== null && port.admitsToLog?.(refused.bytes) !== false) this.#refused = null;
     if (this.cannotApply && isIntact() && machine.room?.resume() === true)
       applier.resume(machine.applied);
@@ -128,6 +125,26 @@ export class ReplicaRoom {
     this.#refused = null;
     applier.resume(after);
     port.schedule();
+  }
+
+  #onMissed(commit: Index): void {
+    this.#missedCommit = Math.max(this.#missedCommit, commit);
+  }
+
+  #admitsEntries(entries: readonly Entry[]): boolean {
+    // A reply to a bare probe would make the leader send a whole window in vain.
+    if (entries.length === 0) return !this.isShort;
+    const bytes = commandBytesOf(entries);
+    // A new leader needs its first entry on a majority before it serves reads.
+    if (bytes === 0) return true;
+    if (this.cannotApply) return false;
+    if (this.#parts.port.admitsToLog?.(bytes) !== false) {
+      this.#refused = null;
+      return true;
+    }
+    this.#refused = { bytes };
+    this.#parts.onShortage();
+    return false;
   }
 }
 
