@@ -59,7 +59,7 @@ class Fixture {
 
 /** Starts or resumes receiving a snapshot. */
 function receive(store: SnapshotStore, offer: SnapshotOffer): PartialSnapshot {
-  const answer = store.receive(offer);
+  const answer = store.receive(offer, false);
   assert(answer.have === null);
   return answer.partial;
 }
@@ -135,7 +135,7 @@ test('S4: a transfer resumes at the offset that the receiver reports', () => {
   assert(partial.isFull);
   assert.equal(partial.append(chunkAt(STATE, 0, 1)), STATE.length);
   assert.equal(receiver.accept(store, partial), null);
-  const have = store.receive(offer).have;
+  const have = store.receive(offer, false).have;
   assert.deepEqual(have?.config, CONFIG);
   assert.deepEqual(receiver.disk.readAll(have?.path ?? ''), STATE);
 });
@@ -262,7 +262,7 @@ test('receive() rejects an offer whose id attempts path traversal', () => {
   const offer = fixture.make(fixture.open(), 7);
   const store = fixture.open();
   const bad = { ...offer, id: '../../etc/passwd' };
-  assert.throws(() => store.receive(bad), { code: 'invalid-request' });
+  assert.throws(() => store.receive(bad, false), { code: 'invalid-request' });
 });
 
 test('a snapshot that fails on a full disk leaves no files or open handles', () => {
@@ -375,7 +375,7 @@ test('a transfer starts again from the beginning after a failed sync', () => {
     if (next === 'accept') assert.equal(fixture.accept(store, partial), 'disk');
     else {
       fixture.clock.drain();
-      assert.throws(() => store.receive(offer), { code: 'disk' });
+      assert.throws(() => store.receive(offer, false), { code: 'disk' });
     }
     assert.equal(syncs, 1, 'a failed sync is never repeated');
     assert.equal(receive(store, offer).offset, 0);
@@ -422,7 +422,7 @@ test('receive() refuses the second of two snapshots that each fit alone', () => 
   const fixture = new Fixture();
   const store = tightStore(fixture);
   const first = receive(store, offerFor(STATE, 1));
-  assert.throws(() => store.receive(offerFor(STATE, 2)), { code: 'disk-full' });
+  assert.throws(() => store.receive(offerFor(STATE, 2), false), { code: 'disk-full' });
   first.append(chunkAt(STATE, 0, 1_000_000));
   assert.equal(accountOf(fixture.disk).reservedBytes, STATE.length - 1_000_000);
   assert.equal(receive(store, offerFor(STATE, 1)), first);
@@ -445,7 +445,7 @@ test('receive() keeps no room for a sender that has fallen silent', () => {
   const later = fixture.clock.now() + SILENCE_MS;
   fixture.clock.now = () => later;
   receive(store, offerFor(STATE, 2));
-  assert.throws(() => store.receive(offerFor(STATE, 1)), { code: 'disk-full' });
+  assert.throws(() => store.receive(offerFor(STATE, 1), false), { code: 'disk-full' });
 });
 
 test('receive() deletes the part of an older snapshot that is in the way of the next', () => {

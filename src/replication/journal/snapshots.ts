@@ -161,7 +161,7 @@ export class SnapshotStore {
    */
   receive(
     offer: SnapshotOffer,
-    shrinks = false,
+    shrinks: boolean,
   ): { readonly have: Snapshot } | { readonly have: null; readonly partial: PartialSnapshot } {
     if (!isOffer(offer)) {
       throw new QuorliteError(

@@ -8,7 +8,7 @@
  * relies on none of the others. A witness does not count, because it may have dropped the entries.
  *
  * The log has deletions only behind the writes that do not fit. So a replica that has given up
- * nothing asks for a snapshot too, which the leader sends if its state has become the smaller one.
+ * nothing asks for a snapshot too, which the leader sends if its state has shrunk to half or less.
  */
 
 import { NO_BYTES } from '../../../base/pure/bytes.ts';

@@ -162,10 +162,11 @@ export class SnapshotTraffic {
     this.#askLeader(new ByteWriter(8).u53(index).copy());
   }
 
-  /** Asks for a snapshot beyond the end of the log, if the leader's state is the smaller one. */
+  /** Asks for a snapshot beyond the end of the log, if it has at most half the size of the state. */
   askForSmallerCopy(): void {
     const index = this.#replica.core.last + 1;
-    this.#askLeader(new ByteWriter(16).u53(index).u53(this.#stateBytes).copy());
+    const bytesMax = Math.floor(this.#stateBytes / 2);
+    this.#askLeader(new ByteWriter(16).u53(index).u53(bytesMax).copy());
   }
 
   close(): void {
@@ -233,7 +234,7 @@ export class SnapshotTraffic {
   #onCopyAsked(from: NodeId, body: Uint8Array, answer: Answer): void {
     const reader = new ByteReader(body);
     const index = reader.u53();
-    const isSmallEnough = reader.left === 0 || this.#stateBytes < reader.u53();
+    const isSmallEnough = reader.left === 0 || this.#stateBytes <= reader.u53();
     const mayProvide = this.#replica.isLeader && this.#witness === null && isSmallEnough;
     if (reader.failed || !mayProvide || this.#replica.applied < index) {
       answer('not-leader: This node cannot provide the requested snapshot', NO_BYTES);
