@@ -35,6 +35,9 @@ const SHORT_SEGMENT_ROOM_BYTES = 32_768;
 /** Afterwards, a new segment has this part of what the journal has filled since its start. */
 const GROWTH_SHARE = 1 / 8;
 
+/** After a batch larger than a segment, this part of one is left for votes and snapshots. */
+const RESERVE_SHARE = 1 / 8;
+
 /** With less free space, the disk may soon be full, so the spares have their full size. */
 const AMPLE_BYTES = 1024 * 1024 * 1024;
 
@@ -151,7 +154,7 @@ export class Spares {
     // No spare file is suitable, so create segment number `seq` now. Delete the spare files first,
     // because they have already taken the file names for `seq` and the following numbers.
     this.discard();
-    const bytes = Math.max(this.#segmentBytes(), bytesMin);
+    const bytes = this.#bytesFor(bytesMin);
     try {
       const segment = createSegment(disk, this.#plan(seq, bytes, clock.calendar()));
       this.#nextSeq++;
@@ -187,7 +190,7 @@ export class Spares {
   /** Whether `take` should find room for a segment that no spare can replace. */
   canCreate(bytesMin: number): boolean {
     const { disk, directory } = this.#options;
-    const bytes = Math.max(this.#segmentBytes(), bytesMin) - this.bytes;
+    const bytes = this.#bytesFor(bytesMin) - this.bytes;
     return accountOf(disk).freeBytes(directory) >= bytes && this.#leavesRoomOfCheckpoints(bytes);
   }
 
@@ -371,6 +374,14 @@ export class Spares {
     if (this.#low === low) return;
     this.#low = low;
     this.#options.onSpace(low);
+  }
+
+  /** A batch that outgrows a segment replaces all spares, so its own file has a reserve. */
+  #bytesFor(bytesMin: number): number {
+    const bytes = this.#segmentBytes();
+    return bytesMin <= bytes
+      ? bytes
+      : bytesMin + roundUp(bytes * RESERVE_SHARE, SEGMENT_BYTES_UNIT);
   }
 
   #segmentBytes(): number {
