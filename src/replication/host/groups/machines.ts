@@ -55,9 +55,9 @@ export class Machines {
   }
 
   /**
-   * Opens a group's state machine and calls `done` with it or with the error. Without a free file
-   * descriptor or disk space, it tries again, except for the cluster's group, which opens at the
-   * node's start.
+   * Opens a group's state machine and calls `done` with it or with the error. It waits for disk
+   * space. It also waits for a free file descriptor, except for the cluster's group, which opens at
+   * the node's start.
    */
   open(group: GroupId, done: OnOpened, failures: number = 0): void {
     const opening = this.#make(group, this.#settled.delete(group)).then(
@@ -70,10 +70,10 @@ export class Machines {
       (cause: unknown) => {
         this.#opening.delete(opening);
         const error = QuorliteError.from(cause, 'disk');
-        this.#port.onAttempt(group, error.code === 'disk-full');
-        const mayPass = isOutOfFiles(error) || error.code === 'disk-full';
-        if (mayPass && group !== CLUSTER_GROUP)
-          this.#retry(group, done, { failures: failures + 1, error });
+        const isFull = error.code === 'disk-full';
+        this.#port.onAttempt(group, isFull);
+        const mayPass = isFull || (isOutOfFiles(error) && group !== CLUSTER_GROUP);
+        if (mayPass) this.#retry(group, done, { failures: failures + 1, error });
         else done(error, null);
       },
     );
@@ -84,6 +84,9 @@ export class Machines {
     if (this.#scope.isStopped) return;
     const isFull = error.code === 'disk-full';
     if (!isFull) problemsOf(this.#port.logger).raise({ kind: 'open-files', fields: { group } });
+    // A lack of inodes raises no problem, and without this group the node serves nothing.
+    if (group === CLUSTER_GROUP && failures === 1)
+      this.#port.logger.warn?.('The node waits for room on its disk', { reason: error.message });
     if (failures % FAILURES_MAX === 0) this.#port.refuse(group, isFull ? error : tooManyFiles());
     this.#scope.after(RETRY_MS, () => this.open(group, done, failures));
   }
