@@ -3,7 +3,7 @@
 import type { ClusterId, GroupId, Incarnation, NodeId } from '../../base/pure/ids.ts';
 import { checkpointIn } from '../../database/history/checkpoint-moment.ts';
 import type { DatabaseMachine } from '../../database/machine/machine.ts';
-import { decodeEntry } from '../../database/state/entry.ts';
+import { decodeEntry, isUnfinishedEntry } from '../../database/state/entry.ts';
 import { logEndOf, unappliedIn } from '../../replication/host/groups/hosted-group.ts';
 import { endOf } from '../../replication/host/groups/sleep.ts';
 import { copyOfCatalog, type StoredCopy } from '../../replication/host/groups/stored-copy.ts';
@@ -109,10 +109,12 @@ export function logCopiesOf(
   return copies;
 }
 
-/** Returns the time of the last write in a database or in its log, or 0 if there is none. */
+/** Returns the time of the last whole transaction in a database or in its log, or else 0. */
 export function lastWriteMsOf(machine: DatabaseMachine | null, log: StoredEntries): number {
   const applied = machine?.applied ?? 0;
-  const last = log.findLast(({ kind, index }) => kind === 'normal' && index > applied);
+  const last = log.findLast(
+    (one) => one.kind === 'normal' && one.index > applied && !isUnfinishedEntry(one.data),
+  );
   const entry = last === undefined ? null : decodeEntry(last.data);
   return entry === null || entry === 'newer' ? (machine?.lastCommitMs ?? 0) : entry.clockMs;
 }

@@ -273,6 +273,12 @@ export function decodeEntry(data: Uint8Array): DecodedEntry | 'newer' | null {
   };
 }
 
+/** Whether `data` is an entry that does not end its transaction. It does not unpack the body. */
+export function isUnfinishedEntry([format, flags]: Uint8Array): boolean {
+  if (format === undefined || flags === undefined) return false;
+  return format >= ENTRY_FORMAT_LEAST && format <= ENTRY_FORMAT && (flags & FLAG.ends) === 0;
+}
+
 /** Hashes the encoded entry `data`. The hash identifies the database state after that entry. */
 export function digestOf(data: Uint8Array): string {
   return hash('sha256', data).slice(0, 2 * DIGEST_BYTES);
