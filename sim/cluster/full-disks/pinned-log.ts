@@ -29,7 +29,8 @@ export async function restartOnPinnedLog(scene: FullScene, saved: Saved): Promis
   const { steps, world } = scene;
   const [worker, small] = steps.draw.shuffle(steps.hosts) as [Machine, Machine];
   await pinLog(scene, { worker, small, saved });
-  scene.diskOf(small).leave(2 * LARGE_BYTES);
+  // A start also frees the unsaved pages of the commit. The sum must be too little to apply it.
+  scene.diskOf(small).leave(LARGE_BYTES);
   for (let round = 0; round < 2; round++) {
     await scene.restart([small]);
     for (let ms = 0; ms < STEP_MS; ms += WAKE_MS) {
