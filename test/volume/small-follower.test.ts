@@ -5,6 +5,7 @@ import assert from 'node:assert/strict';
 
 import { until } from '../cluster/nodes.ts';
 import { ask } from '../fault/sql.ts';
+import { awaitHealing, awaitReports, BEHIND, NO_COPY_BYTES } from './behind.ts';
 import { BulkWriter } from './bulk-writer.ts';
 import { runHere } from './commands.ts';
 import { HOLDER, MIB, roomForCopy, SMALL, SmallSite } from './small-site.ts';
@@ -16,13 +17,6 @@ const COMMIT_MIB = 60;
 
 /** The room for one copy of this does not hold its journal and its pages together. */
 const LARGE_MIB = 100;
-
-const NO_COPY_BYTES = 70 * MIB;
-
-/** Small writes of this size in all outgrow `NO_COPY_BYTES` and the journal's reserve. */
-const FILLING_MIB = 130;
-
-const BEHIND = 'behind-for-room';
 
 test('a follower gets a commit on a volume in the room of one copy', async () => {
   await using site = await SmallSite.start({ third: 'voter' });
@@ -68,21 +62,6 @@ test('a follower without room for a request is no copy, until its disk holds one
   });
 });
 
-test('a follower that its own data has filled gets the deletion, and has room again', async () => {
-  await using site = await SmallSite.start({ third: 'voter' });
-  const writer = await BulkWriter.start(site, 'sql');
-  assert.equal(await writer.run('CREATE TABLE filler (data)'), 'done');
-  site.leaveFree(SMALL, NO_COPY_BYTES);
-  for (let left = FILLING_MIB; left > 0; left--)
-    assert.equal(await writer.run(`INSERT INTO filler VALUES (randomblob(${MIB}))`), 'done');
-  assert.equal(await writer.commit(0), 'done');
-  await awaitReports(site, writer);
-  await site.restart(SMALL);
-  assert.equal(await writer.run('DROP TABLE filler'), 'done');
-  assert.equal(await writer.run('VACUUM'), 'done');
-  await awaitHealing(site, writer);
-});
-
 test('a standby without room is no copy, although the witness has what it lacks', async () => {
   await using site = await SmallSite.start({ third: 'witness' });
   const writer = await BulkWriter.start(site, 'volume');
@@ -113,26 +92,4 @@ async function leaveBehind(site: SmallSite, writer: BulkWriter): Promise<void> {
   await awaitReports(site, writer);
   const { stdout } = await runHere(['status', '--url', site.machines.url(HOLDER)]);
   assert.doesNotMatch(stdout, /survives the loss of any one node/);
-}
-
-async function awaitReports(site: SmallSite, writer: BulkWriter): Promise<void> {
-  await site.poll(BEHIND, {
-    ask: () => site.problemsOf(SMALL),
-    fits: (kinds) => kinds?.includes(BEHIND) === true,
-  });
-  await site.poll('a report without the node', {
-    ask: () => writer.isCounted(SMALL),
-    fits: (isCounted) => isCounted === false,
-  });
-  assert.equal(await writer.isOn(SMALL), false);
-}
-
-/** The small node has the commit and room for more, without any command. */
-async function awaitHealing(site: SmallSite, writer: BulkWriter): Promise<void> {
-  await writer.awaitCopy(SMALL);
-  await site.poll('the end of the problems', {
-    ask: () => site.problemsOf(SMALL),
-    fits: (kinds) => kinds?.every((kind) => kind !== BEHIND && kind !== 'disk-full') === true,
-  });
-  await site.awaitHealth();
 }
