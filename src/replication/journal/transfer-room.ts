@@ -11,15 +11,12 @@ export const SILENCE_MS = 30_000;
 /** A transfer looks at the disk again after this many bytes. */
 const CHECK_EVERY_BYTES = 8 * 1024 * 1024;
 
-/** A snapshot of up to this size is tried on a full disk, as a small transaction is. */
-const SMALL_SNAPSHOT_BYTES = 1_048_576;
-
 /**
  * Whether a snapshot may be the way out of a full disk, and so needs only its own size. It brings
  * the deletions that the log has behind writes which do not fit.
  */
 export function isShrinking(snapshotBytes: number, stateBytes: number): boolean {
-  return stateBytes > 0 && snapshotBytes <= Math.max(SMALL_SNAPSHOT_BYTES, stateBytes / 2);
+  return snapshotBytes <= stateBytes / 2;
 }
 
 interface Transfer {
