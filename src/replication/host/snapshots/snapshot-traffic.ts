@@ -162,7 +162,7 @@ export class SnapshotTraffic {
     this.#askLeader(new ByteWriter(8).u53(index).copy());
   }
 
-  /** Asks for a snapshot beyond the end of the log, if it has at most half the size of the state. */
+  /** Asks for a snapshot beyond the end of the log, of at most half the size of the state. */
   askForSmallerCopy(): void {
     const index = this.#replica.core.last + 1;
     const bytesMax = Math.floor(this.#stateBytes / 2);
