@@ -299,10 +299,12 @@ export class Supervisor {
     if (orders.revision !== this.#revision) this.#crashes.reset();
     this.#revision = orders.revision;
     this.#activity = { kind: 'starting' };
+    // A node that stays behind for lack of room would wait for its copies for ever.
+    const abandoned = new AbortController();
+    const onBadDisk = (state: string): void => abandoned.abort(new Error(badDiskOf(state)));
+    const ends = { signal: AbortSignal.any([signal, abandoned.signal]), onBadDisk };
     const failure =
-      begin === undefined
-        ? null
-        : await this.#during(tenure, (over) => begin(tenure, over), signal);
+      begin === undefined ? null : await this.#during(tenure, (over) => begin(tenure, over), ends);
     if (failure !== null) {
       await this.#held.resign();
       throw failure;
@@ -321,7 +323,7 @@ export class Supervisor {
   async #during(
     tenure: Tenure,
     work: (over: AbortSignal) => Promise<void>,
-    signal: AbortSignal | null,
+    { signal, onBadDisk }: { signal: AbortSignal | null; onBadDisk?: (state: string) => void },
   ): Promise<Error | null> {
     const ended = new AbortController();
     const over = signal === null ? ended.signal : AbortSignal.any([signal, ended.signal]);
@@ -330,7 +332,7 @@ export class Supervisor {
       (error: unknown) => (isError(error) ? error : new Error(messageOf(error))),
     );
     void outcome.then(() => ended.abort());
-    const reason = await this.#accompany(tenure, over);
+    const reason = await this.#accompany(tenure, over, onBadDisk);
     ended.abort();
     return reason === null ? await outcome : new Error(reason);
   }
@@ -393,8 +395,7 @@ export class Supervisor {
       if (reason !== null) end({ kind: 'unhealthy', reason });
     });
     scope.spawn(Promise.all([ordered, checked]));
-    const onBadDisk = (state: string): void =>
-      end({ kind: 'bad disk', reason: `the disk of its node is ${state}` });
+    const onBadDisk = (state: string): void => end({ kind: 'bad disk', reason: badDiskOf(state) });
     const reason = await this.#accompany(tenure, over, onBadDisk);
     if (reason !== null) end({ kind: 'deposed', reason });
     return reason === null && signal.aborted
@@ -404,7 +405,7 @@ export class Supervisor {
 
   async #finishWork(tenure: Tenure): Promise<void> {
     const { end } = this.#options;
-    const failure = end === undefined ? null : await this.#during(tenure, end, null);
+    const failure = end === undefined ? null : await this.#during(tenure, end, { signal: null });
     if (failure !== null)
       this.#parts.logger.warn?.('Cannot send the last writes', { reason: failure.message });
   }
@@ -433,6 +434,10 @@ export class Supervisor {
     }
     return null;
   }
+}
+
+function badDiskOf(state: string): string {
+  return `the disk of its node is ${state}`;
 }
 
 /** The instance of a stopped application whose data needs no process to stay open. */
