@@ -16,13 +16,20 @@ const ROUNDS = repetitions({ usual: 1, soak: 25 });
 
 test('three voters survive random work on disks that fill up', () => playRounds('voter', 5));
 
+// All nodes restart on full disks, and the one that claims the application stays behind.
+test('an application leaves a node that cannot catch up', () => playRounds('voter', 211, 1));
+
 test('two voters and a witness survive the same', () => playRounds('witness', 109));
 
-async function playRounds(third: SiteOptions['third'], usualSeed: number): Promise<void> {
+async function playRounds(
+  third: SiteOptions['third'],
+  usualSeed: number,
+  rounds = ROUNDS,
+): Promise<void> {
   await using site = await SmallSite.start({ third, hasStandbys: true });
   const writers = await startWriters(site);
   const first = Number(process.env['SEED'] ?? usualSeed);
-  for (let seed = first; seed < first + ROUNDS; seed++) {
+  for (let seed = first; seed < first + rounds; seed++) {
     const plan = planOf(seed, site.hosts);
     await step(JSON.stringify(plan), async () => {
       const answers = await playRound(site, writers, plan);

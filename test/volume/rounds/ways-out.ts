@@ -35,6 +35,7 @@ export async function takeWayOut(site: SmallSite, writers: Writers, wayOut: WayO
     case 'enlarge a majority':
       return await enlargeMajority(site, writers);
     case 'drop a database':
+      await enlargeWithoutReserve(site);
       await dropDatabase(site, 'ballast');
       return await awaitSpace(site);
     case 'drop a table':
@@ -88,7 +89,7 @@ async function awaitSpace(site: SmallSite): Promise<void> {
   }
 }
 
-/** By the manual, rows and files cannot be deleted once a journal is down to one file. */
+/** By the manual, deletions may need a larger disk once a journal is down to one file. */
 async function enlargeWithoutReserve(site: SmallSite): Promise<void> {
   for (const at of site.hosts)
     if ((await site.diskUse(at)).journalBytes <= JOURNAL_FILE_BYTES) enlarge(site, [at]);
