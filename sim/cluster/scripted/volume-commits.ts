@@ -34,7 +34,10 @@ export async function cutBacklog(scene: BlobScene): Promise<void> {
     let stored = 0;
     using _cut = intercept(store.account, 'onSent', (onSent) => (bytes) => {
       onSent.call(store.account, bytes);
-      if (++stored === last) store.close();
+      if (++stored !== last) return;
+      // The pause keeps the next transaction back, while the gate learns that this one is stored.
+      void store.pause(BACKLOG_MS);
+      scene.world.clock.after(1, () => store.close());
     });
     await scene.run(commitAndLog);
     await scene.pause(1000);

@@ -95,8 +95,7 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
     edits: [[GATE, 'if (count > this.#taken)', 'if (false)']],
   },
   'volume: gate takes later messages as durable': {
-    story: 'volume/brief-gate',
-    seed: 2,
+    story: 'script/cut-gated-backlog',
     edits: [[GATE, 'this.#pending.delete(shipment)', 'this.#pending.clear()']],
   },
   'volume: gate lets an end pass': {

@@ -42,6 +42,7 @@ export class GatedMount implements StorePort {
     this.#parts = parts;
     // The kernel closes the sockets of a killed process in the ordinary way.
     parts.store.ended.addEventListener('abort', () => {
+      this.#answerLast();
       for (const connection of this.#connections) this.#hangUp(connection);
     });
   }
@@ -94,6 +95,14 @@ export class GatedMount implements StorePort {
     this.#connections.add(connection);
     connection.say(this.#state, false);
     return connection;
+  }
+
+  /** Counts as answered what the gate would let pass in the copy's last instant. */
+  #answerLast(): void {
+    const { world, store, model } = this.#parts;
+    if (world.plan.proxy === undefined || this.#state === null) return;
+    if (!store.durableCount.has(this.#returned.count)) return;
+    world.violate('gate', model.onAnswer(this.#state));
   }
 
   #hangUp(connection: ServerEnd): void {
