@@ -57,7 +57,7 @@ test('C6: with SQLite, a write that is sent again with its key is executed once'
   const { setup, faults } = scenario(heads, {
     machine: 'sqlite',
     clients: 8,
-    thinkMs: 200,
+    thinkMs: 30,
     delayMsMean: 15,
   });
   assert.ok(expectHolds([planOf(1, setup, faults)]).repeatedWrites > 0);
