@@ -37,7 +37,7 @@ function* shortagesOf(node: Parts['node']): Generator<ProblemReport> {
     (sum, id) => sum + (node.machines.get(id)?.room?.lackingBytes ?? 0),
     0,
   );
-  const lack = bytes > 0 ? `lacks ${Math.ceil(bytes / MEBIBYTE)} MiB` : 'has no room';
+  const lack = bytes > 0 ? `lacks ${Math.ceil(bytes / MEBIBYTE)} MiB` : 'has had no room';
   const message = `This node stays behind, because its disk ${lack} for the newest writes`;
   yield { kind: 'behind-for-room', message, fields: { groups: behind.join() } };
 }

@@ -10,7 +10,7 @@ import type { GroupId, NodeId } from '../../base/pure/ids.ts';
 import { type Logger, LogLimit } from '../../base/pure/logger.ts';
 import { isOperational } from '../../base/system/failures.ts';
 import { Scope } from '../../base/system/scope.ts';
-import type { Entry } from '../raft/entry.ts';
+import type { Entry, Index } from '../raft/entry.ts';
 import type { Append } from '../raft/message.ts';
 import type { Replica } from '../replica/replica.ts';
 
@@ -42,7 +42,7 @@ export interface HeldAppendsParts {
   readonly logger: Logger;
   readonly entryBlobs: () => Pick<EntryBlobs, 'mayHave' | 'fetchForEntries'>;
   readonly deliver: (replica: Replica, append: Append) => void;
-  readonly onNoRoom?: (group: GroupId) => void;
+  readonly onNoRoom?: (group: GroupId, commit: Index) => void;
 }
 
 /** Further appends are lost. A leader that gets no reply repeats them. */
@@ -92,7 +92,7 @@ export class HeldAppends {
           continue;
         }
       } catch (error) {
-        if (isCurrent() && !replica.isClosed) this.#report(replica.group, error);
+        if (isCurrent() && !replica.isClosed) this.#report(replica.group, next, error);
         break;
       }
       queue.shift();
@@ -108,9 +108,9 @@ export class HeldAppends {
     return this.#parts.entryBlobs().fetchForEntries(group, fresh);
   }
 
-  #report(group: GroupId, error: unknown): void {
+  #report(group: GroupId, refused: Append, error: unknown): void {
     const isExpected = this.#scope.expect(error, isOperational);
-    if (hasCode(error, 'disk-full')) this.#parts.onNoRoom?.(group);
+    if (hasCode(error, 'disk-full')) this.#parts.onNoRoom?.(group, refused.commit);
     if (!isExpected || !this.#logLimit.allows(String(group))) return;
     const text = 'This node falls behind, because it cannot store the contents of files';
     this.#parts.logger.warn?.(text, { group, reason: messageOf(error) });

@@ -2,6 +2,7 @@ import type { Clock, Timer } from '../../base/pure/clock.ts';
 import type { GroupId, NodeId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import type { Hello, Packet, Transport } from '../peer/transport.ts';
+import type { Index } from '../raft/entry.ts';
 import { UnreadableEntry } from '../raft/log-memory.ts';
 import type { CoreMessage } from '../replica/core.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -115,8 +116,8 @@ export class Host {
     const { clock, logger, entryBlobs } = ports;
     const onComplete = (replica: Replica, append: CoreMessage): void =>
       this.#deliver(replica, append);
-    const onNoRoom = (group: GroupId): void => {
-      this.#replicas.get(group)?.room.onRefusal();
+    const onNoRoom = (group: GroupId, commit: Index): void => {
+      this.#replicas.get(group)?.room.onRefusal(commit);
       ports.stateGuard?.().onNoRoom(group);
     };
     this.#held = entryBlobs
@@ -158,7 +159,7 @@ export class Host {
     if (replica === undefined) return;
     // The leader repeats an append that gets no reply.
     if (message.kind === 'append' && this.#stateGuard?.().holdsBack(group) === true)
-      return replica.room.onRefusal();
+      return replica.room.onRefusal(message.commit);
     if (message.kind === 'append' && this.#held !== null) this.#held.take(replica, message);
     else this.#deliver(replica, message);
   }

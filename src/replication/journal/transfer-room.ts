@@ -11,12 +11,20 @@ export const SILENCE_MS = 30_000;
 /** A transfer looks at the disk again after this many bytes. */
 const CHECK_EVERY_BYTES = 8 * 1024 * 1024;
 
+/** A snapshot's file is a little larger than its state. This factor covers the difference. */
+const FILE_FACTOR = 1.25;
+
+/** Returns the largest state of which a node with a full disk requests a snapshot. */
+export function smallerCopyBytesMax(stateBytes: number): number {
+  return Math.floor(stateBytes / 2);
+}
+
 /**
  * Whether a snapshot may be the way out of a full disk, and so needs only its own size. It brings
  * the deletions that the log has behind writes which do not fit.
  */
 export function isShrinking(snapshotBytes: number, stateBytes: number): boolean {
-  return snapshotBytes <= stateBytes / 2;
+  return snapshotBytes <= FILE_FACTOR * smallerCopyBytesMax(stateBytes);
 }
 
 interface Transfer {

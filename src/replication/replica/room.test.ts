@@ -38,6 +38,15 @@ test('a replica whose journal has room again is behind until it has the refused 
   assert.equal(room.isBehind, false);
 });
 
+test('a replica that has refused blobs is behind until it has the refused commits', () => {
+  const { applier, core, room } = follower();
+  room.onRefusal(COMMIT);
+  core.last++;
+  assert.deepEqual([room.isRefusing, room.isBehind], [false, true]);
+  applier.applied = COMMIT;
+  assert.equal(room.isBehind, false);
+});
+
 test('a replica that tries a transaction again is behind until it has applied it', () => {
   const { applier, core, pages, room } = follower();
   core.commit = COMMIT;

@@ -65,9 +65,13 @@ export class ReplicaRoom {
     return refusal?.last === core.last && clock.now() < refusal.at + REFUSAL_MS;
   }
 
-  /** Call it when blobs, a snapshot or entries were refused for the room of something else. */
-  onRefusal(): void {
+  /**
+   * Call it when blobs, a snapshot or entries were refused for the room of something else.
+   * `commit` is the index up to which the refused message shows the log to be committed.
+   */
+  onRefusal(commit: Index): void {
     const { core, clock } = this.#parts;
+    this.#onMissed(commit);
     this.#refusal = { last: core.last, at: clock.now() };
     // The entries of an unfinished transaction may have the room that is missing.
     if (core.role !== 'leader' && this.unfinished !== null) this.#parts.onShortage();

@@ -61,10 +61,11 @@ for (const step of ['fetchEntryBlobs', 'keepOldState'] as const)
 test('SnapshotReceiver borrows room only for a snapshot that halves the state', async () => {
   using scope = newScope();
   const keepOldState = () => Promise.reject(new QuorliteError('disk-full', 'the disk is full'));
-  for (const factor of [1.9, 2]) {
+  // The file of a state that has exactly halved is a little larger than half, by its trailer.
+  for (const factor of [1.5, 1.99, 2]) {
     const events: string[] = [];
     await offer(scope, events, { keepOldState, stateBytes: () => factor * SNAPSHOT_BYTES });
-    assert.equal(events.includes('borrowed'), factor === 2);
+    assert.equal(events.includes('borrowed'), factor > 1.5);
   }
 });
 

@@ -1,3 +1,4 @@
+import { must } from '../../../base/pure/assert.ts';
 import { NO_BYTES } from '../../../base/pure/bytes.ts';
 import { hasCode, messageOf } from '../../../base/pure/errors.ts';
 import type { GroupId } from '../../../base/pure/ids.ts';
@@ -33,7 +34,7 @@ export interface IntakePort {
   fetchEntryBlobs(path: string): Promise<Disposable> | null;
   /** See `StateGuard.beforeSnapshot` and `StateGuard.onNoRoom`. */
   keepOldState(): Promise<Disposable> | null;
-  onNoRoom(): void;
+  onNoRoom(offered: Index): void;
   /** See `Spares.lend`. */
   borrow(loan: Loan): void;
   /** Deletes the snapshots that were received. */
@@ -51,8 +52,8 @@ export class SnapshotReceiver {
   readonly #fetch: EntryBlobFetch;
   readonly #witness: WitnessSnapshots | null;
   #finishing = false;
-  /** What the latest offer may borrow from the journal. Null unless it `isShrinking`. */
-  #loan: Loan | null = null;
+  /** The snapshot whose chunk was handled last. */
+  #offered: { readonly index: Index; readonly size: number } | null = null;
 
   constructor(options: {
     readonly group: GroupId;
@@ -94,6 +95,7 @@ export class SnapshotReceiver {
       answer({ kind: 'refused', reason: 'a snapshot is already being installed' });
       return;
     }
+    this.#offered = { index: piece.mark.index, size: piece.size };
     try {
       if (this.#witness === null || this.#witness.takesContent(piece)) this.#take(piece, answer);
       else this.#skipTo(piece, this.#witness, answer);
@@ -112,9 +114,7 @@ export class SnapshotReceiver {
   }
 
   #take(piece: SnapshotPiece, answer: (answer: SnapshotAnswer) => void): void {
-    const stateBytes = this.#port.stateBytes();
-    const shrinks = isShrinking(piece.size, stateBytes);
-    this.#loan = shrinks ? { neededBytes: piece.size, freedBytes: stateBytes - piece.size } : null;
+    const shrinks = isShrinking(piece.size, this.#port.stateBytes());
     const received = this.#store.receive(this.#offer(piece), shrinks);
     if (received.have !== null) {
       this.#verify(received.have, piece.mark, answer);
@@ -185,11 +185,17 @@ export class SnapshotReceiver {
   }
 
   #fail(cause: unknown, answer: AnswerPiece): void {
-    if (hasCode(cause, 'disk-full')) {
-      this.#port.onNoRoom();
-      if (this.#loan !== null) this.#port.borrow(this.#loan);
-    }
+    if (hasCode(cause, 'disk-full')) this.#onNoRoom();
     this.#refuse(messageOf(cause), answer);
+  }
+
+  /** Reports the shortage, and borrows the journal's room for a snapshot that frees more. */
+  #onNoRoom(): void {
+    const { index, size } = must(this.#offered, () => 'No snapshot was offered');
+    const stateBytes = this.#port.stateBytes();
+    this.#port.onNoRoom(index);
+    if (isShrinking(size, stateBytes))
+      this.#port.borrow({ neededBytes: size, freedBytes: stateBytes - size });
   }
 
   #refuse(reason: string, answer: (answer: SnapshotAnswer) => void): void {

@@ -7,6 +7,7 @@ import type { Logger } from '../../../base/pure/logger.ts';
 import { Scope } from '../../../base/system/scope.ts';
 import type { Snapshot } from '../../journal/snapshot-file.ts';
 import type { SnapshotStore } from '../../journal/snapshots.ts';
+import { smallerCopyBytesMax } from '../../journal/transfer-room.ts';
 import type { Answer, Calls } from '../../peer/calls.ts';
 import type { Transport } from '../../peer/transport.ts';
 import type { SnapshotMark, SnapshotRequest } from '../../raft/effects.ts';
@@ -165,7 +166,7 @@ export class SnapshotTraffic {
   /** Asks for a snapshot beyond the end of the log, of at most half the size of the state. */
   askForSmallerCopy(): void {
     const index = this.#replica.core.last + 1;
-    const bytesMax = Math.floor(this.#stateBytes / 2);
+    const bytesMax = smallerCopyBytesMax(this.#stateBytes);
     this.#askLeader(new ByteWriter(16).u53(index).u53(bytesMax).copy());
   }
 
@@ -311,8 +312,8 @@ export class SnapshotTraffic {
           return entryBlobs.fetchForSnapshot(this.#group, path);
         },
         keepOldState: () => this.#stateGuard?.().beforeSnapshot(this.#group) ?? null,
-        onNoRoom: () => {
-          this.#replica.room.onRefusal();
+        onNoRoom: (index) => {
+          this.#replica.room.onRefusal(index);
           this.#stateGuard?.().onNoRoom(this.#group);
         },
         borrow: (loan) => this.#journal?.lendSpare?.(loan),
