@@ -300,9 +300,7 @@ export class Supervisor {
     this.#revision = orders.revision;
     this.#activity = { kind: 'starting' };
     // A node that stays behind for lack of room would wait for its copies for ever.
-    const abandoned = new AbortController();
-    const onBadDisk = (state: string): void => abandoned.abort(new Error(badDiskOf(state)));
-    const ends = { signal: AbortSignal.any([signal, abandoned.signal]), onBadDisk };
+    const ends = { signal, endsOnBadDisk: true };
     const failure =
       begin === undefined ? null : await this.#during(tenure, (over) => begin(tenure, over), ends);
     if (failure !== null) {
@@ -323,7 +321,7 @@ export class Supervisor {
   async #during(
     tenure: Tenure,
     work: (over: AbortSignal) => Promise<void>,
-    { signal, onBadDisk }: { signal: AbortSignal | null; onBadDisk?: (state: string) => void },
+    { signal, endsOnBadDisk }: { signal: AbortSignal | null; endsOnBadDisk: boolean },
   ): Promise<Error | null> {
     const ended = new AbortController();
     const over = signal === null ? ended.signal : AbortSignal.any([signal, ended.signal]);
@@ -332,7 +330,8 @@ export class Supervisor {
       (error: unknown) => (isError(error) ? error : new Error(messageOf(error))),
     );
     void outcome.then(() => ended.abort());
-    const reason = await this.#accompany(tenure, over, onBadDisk);
+    const abandon = (state: string): void => ended.abort(new Error(badDiskOf(state)));
+    const reason = await this.#accompany(tenure, over, endsOnBadDisk ? abandon : undefined);
     ended.abort();
     return reason === null ? await outcome : new Error(reason);
   }
@@ -405,7 +404,8 @@ export class Supervisor {
 
   async #finishWork(tenure: Tenure): Promise<void> {
     const { end } = this.#options;
-    const failure = end === undefined ? null : await this.#during(tenure, end, { signal: null });
+    const ends = { signal: null, endsOnBadDisk: false };
+    const failure = end === undefined ? null : await this.#during(tenure, end, ends);
     if (failure !== null)
       this.#parts.logger.warn?.('Cannot send the last writes', { reason: failure.message });
   }
