@@ -70,7 +70,7 @@ export function directorySynced(disk: Disk, path: string): Wait {
   return (resume) => disk.syncDirectorySoon(path, resume);
 }
 
-/** Runs tasks one at a time. */
+/** Runs tasks one at a time, in the order of their arrival. */
 export class TaskMutex {
   readonly #clock: Clock;
   readonly #waiting: SyncDone[] = [];
@@ -80,9 +80,10 @@ export class TaskMutex {
     this.#clock = clock;
   }
 
-  /** Runs `task` once no other task is running. */
+  /** Runs `task` once all earlier tasks have ended. */
   *pass<T>(task: () => Task<T>): Task<T> {
-    while (this.#busy) yield (resume) => this.#waiting.push(resume);
+    // Between the end of a task and the start of the next, the mutex is free but not available.
+    if (this.#busy || this.#waiting.length > 0) yield (resume) => this.#waiting.push(resume);
     this.#busy = true;
     try {
       return yield* task();

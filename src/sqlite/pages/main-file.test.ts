@@ -67,6 +67,26 @@ test('MainFile.checkpoint() writes a standard SQLite file whose content survives
   }
 });
 
+test('MainFile.checkpoint() lets no later version overtake one that waits', () => {
+  const versions = new RecordedVersions(IMAGES);
+  const main = openState(stateDisk());
+  const saved: unknown[] = [];
+  settle<null>((done) => {
+    const ask = (version: number, then = (): void => {}): void => {
+      versions.committed = version;
+      main.checkpoint(versions, factsOf(version), ({ error, result }) => {
+        saved.push(error ?? result.index);
+        then();
+        if (saved.length === 3) done({ error: null, result: null });
+      });
+    };
+    ask(1, () => ask(3));
+    ask(2);
+  });
+  assert.deepEqual(saved, [1, 2, 3]);
+  assert.equal(checkPages(main, versions), 3);
+});
+
 test('MainFile.checkpoint() saves an empty database, and only metadata if no page changed', () => {
   const disk = stateDisk();
   const first = IMAGES[1] ?? [];

@@ -1,6 +1,7 @@
 import { accountOf } from '../../base/disk/account.ts';
 import type { Cancellation } from '../../base/disk/hash-file.ts';
 import { type Done, pause, runTask, type Task, TaskMutex } from '../../base/disk/task.ts';
+import { assert } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { type BaseFile, DamagedPage, PAGE_BYTES } from './base-file.ts';
 import { openCopy, writeCopy, type WrittenSnapshotFile } from './copy.ts';
@@ -271,11 +272,13 @@ export class MainFile implements BaseFile {
     yield* this.beforeCheckpoint();
     yield* this.#finish(versions);
     pages.check();
+    const savedIndex = this.mark?.index ?? 0;
+    assert(mark.index >= savedIndex, () => `Checkpoint ${mark.index} follows ${savedIndex}`);
     // An earlier version gets a copy of all pages that are cut off, which must not fill the disk.
     const cutBytes = (this.pageCount - pages.pageCount) * PAGE_BYTES;
     using room = accountOf(this.#directory.disk).begin(this.#directory.path, 'accepted');
     if (cutBytes > 0 && versions.isPinnedBefore(pages.version)) room.renew(cutBytes);
-    const changed = versions.changedSince(this.mark?.index ?? 0, pages.version);
+    const changed = versions.changedSince(savedIndex, pages.version);
     yield* this.admitChange({ mark, pages, changed });
     yield* this.beforeChange({ mark, pages, changed });
     // If a log ends with a no-op, no checkpoint reaches its end, so one is asked for each minute.
