@@ -165,7 +165,7 @@ export class SnapshotSource {
       return;
     }
     const offer = (found: FileHash): void => {
-      const expiresAt = clock.now() + OFFER_MS + found.size / OFFERED_BYTES_PER_MS;
+      const expiresAt = clock.now() + offerMsOf(found);
       const taken = { ...found, mark, view, transfers: 0, expiresAt };
       this.#newest = taken;
       this.#answer(() => ({ snapshot: this.#lend(taken) }));
@@ -212,6 +212,8 @@ export class SnapshotSource {
     const now = this.#parts.clock.now();
     if (end === 'unusable') this.#needsFile = true;
     if (end === 'interrupted') taken.expiresAt = now + RESUME_MS;
+    // A receiver that declines is back, so the time for its restart no longer applies.
+    if (end === 'declined') taken.expiresAt = Math.min(taken.expiresAt, now + offerMsOf(taken));
     if (taken !== this.#newest) {
       if (isUnused) this.#close(taken.view);
     } else if (end === 'unusable' || (end === 'installed' && isUnused)) this.#dropNewest();
@@ -228,4 +230,8 @@ export class SnapshotSource {
   #close(view: SnapshotView): void {
     if (this.#open.delete(view)) view.close();
   }
+}
+
+function offerMsOf({ size }: Pick<FileHash, 'size'>): number {
+  return OFFER_MS + size / OFFERED_BYTES_PER_MS;
 }
