@@ -1,6 +1,7 @@
 import { Option, type Command } from 'commander';
 
 import { type Argument, countArguments, declareArguments, readArguments } from './arguments.ts';
+import { COMMON_GROUP, shortenHelp } from './help/short-help.ts';
 import { runAsClient } from './machine/login.ts';
 import { type AccessOptions, accessOptions } from './options/access.ts';
 import { readConfigFile } from './options/file.ts';
@@ -26,7 +27,7 @@ export interface CommandSpec<V> {
   readonly usage?: string;
   /** Command lines without the word `quorlite`, printed before the options. */
   readonly examples?: readonly string[];
-  /** The options that the help lists first, in this order. */
+  /** The options that `--help` lists, in this order. `--help-all` then has the others. */
   readonly common?: readonly (keyof NoInfer<V> & string)[];
   /** Additional help text, printed after the options. */
   readonly notes: string;
@@ -85,13 +86,12 @@ export function addCommand<V>(
   if (spec.usage !== undefined) command.usage(spec.usage);
   const { common = [] } = spec;
   for (const name of common)
-    command.addOption(toFlag(name, { ...spec.options[name], group: 'Common options:' }));
+    command.addOption(toFlag(name, { ...spec.options[name], group: COMMON_GROUP }));
   for (const [name, option] of optionEntries(spec.options))
     if (!common.some((listed) => listed === name)) command.addOption(toFlag(name, option));
-  command.addHelpText(
-    'after',
-    () => `${spec.notes === '' ? '' : '\n'}${spec.notes}${sourcesNote(spec)}`,
-  );
+  const notes = spec.notes === '' ? '' : `\n${spec.notes}`;
+  if (common.length > 0) shortenHelp(command, { always: notes, full: sourcesNote(spec) });
+  else command.addHelpText('after', () => notes + sourcesNote(spec));
   command.allowExcessArguments(false);
   command.action(async () => {
     const count = countArguments(command, expected);

@@ -26,20 +26,10 @@ import {
 } from './options.ts';
 import { recoverOptions } from './recover/options.ts';
 import { runOptions } from './run-command/options.ts';
-import { serveOptions } from './serve/options.ts';
+import { COMMON_NODE_OPTIONS, serveOptions } from './serve/options.ts';
 import { addMarmotCommand, addSidecarCommands } from './sidecar/commands.ts';
 import { addUserCommands } from './user/commands.ts';
 import { addVolumeCommands } from './volume/commands.ts';
-
-const COMMON_NODE_OPTIONS = [
-  'data',
-  'peer',
-  'join',
-  'bootstrapExpect',
-  'clusterSecretFile',
-  'archive',
-  'config',
-] as const;
 
 /** The options of the first of three machines. */
 const CLUSTER_EXAMPLE =

@@ -10,6 +10,8 @@ import { makeProgram } from './run.ts';
 /** `node --test --test-update-snapshots` regenerates the snapshot files. */
 const TESTDATA = path.join(import.meta.dirname, 'testdata');
 
+const SCREEN_LINES = 50;
+
 function helpOf(command: Command): string {
   let text = '';
   command.configureOutput({
@@ -18,6 +20,10 @@ function helpOf(command: Command): string {
   });
   command.outputHelp();
   return text;
+}
+
+function hasShortHelp({ options }: Command): boolean {
+  return options.some(({ long }) => long === '--help-all');
 }
 
 /** Returns all subcommands recursively, each with its full name. */
@@ -36,6 +42,25 @@ for (const [name, command] of [[program.name(), program] as const, ...partsOf(pr
     t.assert.fileSnapshot(helpOf(command), file, { serializers: [String] });
   });
 }
+
+for (const [name, command] of partsOf(program).filter(([, one]) => hasShortHelp(one))) {
+  test(`the full help of ${name} has each option, and matches its snapshot`, async (t) => {
+    const { code, stdout } = await runAndListen([...name.split('-'), '--help-all']);
+    assert.equal(code, 0);
+    for (const { flags } of command.options) assert.ok(stdout.includes(flags), flags);
+    const file = path.join(TESTDATA, `help-all-${name}.txt`);
+    t.assert.fileSnapshot(stdout, file, { serializers: [String] });
+  });
+}
+
+test('the help of each command fits on a screen', () => {
+  for (const [name, command] of partsOf(program))
+    assert.ok(helpOf(command).split('\n').length <= SCREEN_LINES, name);
+});
+
+test('run() suggests an option that only the full help shows', async () => {
+  assert.match((await runAndListen(['serve', '--scrub-rat', '1'])).stderr, /mean --scrub-rate/);
+});
 
 test('run() suggests a correction for an unknown command, and returns 2', async () => {
   const { code, stderr, stdout } = await runAndListen(['srve']);

@@ -49,7 +49,8 @@ if (!fs.existsSync(cli)) throw new Error(`${cli} is missing. Run: npm run build`
 isolate();
 process.env['NODE_COMPILE_CACHE'] = join(tmpdir(), 'compile-cache');
 process.env['QUORLITE_MACHINE'] = 'none';
-const hasFsync = run(process.execPath, cli, 'run', '--help').includes('--durability');
+// A release with a short help has that option too, but does not show it there.
+const hasFsync = /--durability|--help-all/.test(run(process.execPath, cli, 'run', '--help'));
 if (!hasFsync) console.log('This release has no --durability, so all volumes are strict.');
 
 const judged: JudgedCopy[] = [];

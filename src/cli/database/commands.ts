@@ -89,6 +89,7 @@ export function addDatabaseCommands(program: Command, onExit: (code: number) => 
       ...COMMON,
       name: 'set',
       summary: 'Change settings of a database, or print them.',
+      common: ['maxSize', 'history', 'changes', 'foreignKeys', 'statementTimeout', 'copies', 'url'],
       options: setOptions,
       run: async (options, name) => (await import('./databases.ts')).set(options, name ?? ''),
     },

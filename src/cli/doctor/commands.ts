@@ -33,6 +33,7 @@ export function addDoctorCommands(program: Command, onExit: (code: number) => vo
         `Elsewhere, run it as the node's user, with the options of \`serve\` or \`run\`.\n${EXIT}`,
       argument: null,
       rest: { name: '[command...]', about: "the application's command, to check its program" },
+      common: ['config', 'data', 'running', 'strict', 'json'],
       options: { ...reportOptions, running, ...runOptions },
       envPrefix: 'QUORLITE_',
       run: async (options, _first, _second, words) =>

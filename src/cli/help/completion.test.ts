@@ -18,6 +18,8 @@ const OFFERS = {
   'unknown ': '',
   'status --j': '--json',
   'status --json --h': '--help',
+  'serve --scrub-r': '--scrub-rate',
+  'serve --help-': '--help-all',
   'status --timeout ': '',
   'serve --role ': 'voter replica standby witness',
   'serve --role=w': 'witness',

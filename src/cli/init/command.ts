@@ -21,6 +21,7 @@ export function addInitCommand(program: Command, onExit: (code: number) => void)
         'init --kubernetes 10.0.0.1 10.0.0.2 10.0.0.3',
         'init --add 10.0.0.4',
       ],
+      common: ['dir', 'witness', 'archive', 'volume', 'appUser', 'proxy', 'containers', 'add'],
       notes:
         'Without machines, --options, --archive, --pass-env, --app-env, --executable,\n' +
         '--image, --kubelet-dir, --dns-policy, --protected-label and --ca-key change the\n' +

@@ -29,7 +29,7 @@ export function configurationOf(
   start: FirstStart,
 ): string {
   const command = record.layout.application === null ? 'serve' : 'run';
-  const head = `# \`quorlite ${command} --help\` lists all options.`;
+  const head = `# \`quorlite ${command} --help-all\` lists all options.`;
   return [head, ownSectionsOf(record, machine, start), commonSectionOf(record.options)].join(
     '\n\n',
   );

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 
 import { addCommand, addGoCommand } from '../command.ts';
+import { COMMON_NODE_OPTIONS } from '../serve/options.ts';
 import { conflictOptions, resumeOptions, sidecarOptions } from './options.ts';
 
 const SIDECAR_NOTES =
@@ -19,6 +20,7 @@ export function addSidecarCommands(program: Command, onExit: (code: number) => v
       name: 'sidecar',
       summary: 'Replicate one SQLite file; a failover can lose the last writes.',
       examples: ['sidecar --db app.db -- ./server'],
+      common: ['db', 'include', 'exclude', ...COMMON_NODE_OPTIONS],
       notes: SIDECAR_NOTES,
       argument: null,
       rest: { name: '[command...]', about: 'the application and its arguments' },

@@ -77,7 +77,7 @@ async function exportsOf(project: Project, root: string): Promise<Surface> {
 
 /** The flags, choices, variables and keys in the help of a command and of its subcommands. */
 async function commandsOf(project: Project, words: readonly string[]): Promise<Surface> {
-  const { stdout: help } = await project.call([...words, '--help']);
+  const help = await fullHelpOf(project, words);
   const all = (pattern: RegExp, text = help): string[][] => [...text.matchAll(pattern)];
   const options = all(/^ {2}(?:(-\w), )?--([\w-]+)(?: <(.*?)>)?(.*(?:\n {3}.*)*)/gm);
   const facts = options.flatMap(([, short, name, value, about = '']) => {
@@ -111,6 +111,12 @@ async function commandsOf(project: Project, words: readonly string[]): Promise<S
   for (const [, name = ''] of all(/^ {2}(\w[\w-]*)/gm, commands))
     if (name !== 'help') Object.assign(surface, await commandsOf(project, [...words, name]));
   return surface;
+}
+
+async function fullHelpOf(project: Project, words: readonly string[]): Promise<string> {
+  const { stdout } = await project.call([...words, '--help']);
+  if (!stdout.includes('--help-all')) return stdout;
+  return (await project.call([...words, '--help-all'])).stdout;
 }
 
 /** Returns the flags that a command accepts. It names the first one that it refuses, and exits. */

@@ -19,6 +19,7 @@ export const MOUNT: CommandSpec<MountOptions> = {
     'volume mount shop /mnt/shop                     # until quorlite volume unmount',
     'volume mount --volume /db --volume /files --wait --proxy 80=127.0.0.1:3000 -- ./server',
   ],
+  common: ['volume', 'wait', 'force', 'proxy', 'health', 'data'],
   notes:
     "It works on a node's machine, for root and for the node's user. The exit status is the\n" +
     "command's, or 75 after a lost volume, a failed health check or a stop of the node.\n",
