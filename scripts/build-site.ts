@@ -8,7 +8,7 @@ import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } fr
 import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
 
-import { FORWARDS } from './moved-pages.ts';
+import { FORWARDS, movedSectionsOf } from './moved-pages.ts';
 import { ROOT } from './root.ts';
 import { menuOf } from './site/menu.ts';
 import { findBrokenLinks, writeForward } from './site/output.ts';
@@ -43,7 +43,8 @@ function build(base: string): void {
   writeInput(sources, base);
   installGenerator();
   execFileSync(process.execPath, [VITEPRESS, 'build'], { cwd: SITE, stdio: 'inherit' });
-  for (const [path, link] of FORWARDS) writeForward(OUTPUT, path, link);
+  for (const [path, link] of FORWARDS)
+    writeForward(OUTPUT, { path, link, sections: movedSectionsOf(path) });
   const broken = findBrokenLinks(OUTPUT, base);
   if (broken.length > 0) throw new Error(`links are broken\n${broken.join('\n')}`);
 }

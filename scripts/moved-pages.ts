@@ -10,38 +10,34 @@ import { dirname, join, posix } from 'node:path';
 
 import { ROOT } from './root.ts';
 
-/** The old path and the new place, both within `docs/`. */
-const MOVES: readonly (readonly [from: string, to: string])[] = [
-  ['applications.md', 'production/operations.md'],
-  ['clones.md', 'production/clones.md'],
-  ['deploy-run.md', 'production/deploy.md'],
-  ['deploy.md', 'production/deploy.md'],
-  ['key-value.md', 'building-blocks/key-value.md'],
-  ['marmot.md', 'sidecar/marmot.md'],
-  ['production.md', 'production/production.md'],
-  ['production/archive-stores.md', 'production/archive.md#choose-the-storage'],
-  ['production/background.md', 'production/monitoring.md#background-work'],
-  ['production/history-storage.md', 'develop/history.md#settings-and-cost'],
-  ['production/rotation.md', 'production/tls.md#renew-the-certificates'],
-  ['protect/volume-access.md', 'reference/file-system.md#owners-acls-and-extended-attributes'],
-  ['protect/volume-browse.md', 'protect/volume-restore.md#see-what-has-changed'],
-  ['protect/volume-files.md', 'reference/file-system.md#large-files'],
-  ['protect/volume-management.md', 'protect/attached-volumes.md'],
-  ['protect/volume-mount.md', 'protect/attached-volumes.md#run-a-command-on-a-volume'],
-  ['protect/volume-status.md', 'protect/volume-space.md'],
-  ['protect/volume-updates.md', 'reference/file-system.md#files-that-are-saved-in-place'],
-  ['resqlite.md', 'building-blocks/resqlite.md'],
-  ['rotation.md', 'production/tls.md#renew-the-certificates'],
-  ['rqlite.md', 'develop/rqlite.md'],
-  ['sidecar-all-write.md', 'sidecar/sidecar-all-write.md'],
-  ['sidecar.md', 'sidecar/sidecar.md'],
-  ['upgrading.md', 'production/upgrading.md'],
-];
+/** A page or a section that has moved. */
+export interface Move {
+  /** The old path in the repository. */
+  readonly path: string;
+  /** The old anchor, or null for the page as a whole. */
+  readonly anchor: string | null;
+  /** The new place, relative to the old page. */
+  readonly link: string;
+}
+
+/** Each line of the table has an old and a new place, both within `docs/`. */
+export const MOVES: readonly Move[] = readFileSync(join(ROOT, 'scripts/moved-pages.txt'), 'utf8')
+  .trim()
+  .split('\n')
+  .map(moveOf);
 
 /** The relative link to the new place, by each old path in the repository. */
 export const FORWARDS: ReadonlyMap<string, string> = new Map(
-  MOVES.map(([from, to]) => [`docs/${from}`, posix.relative(posix.dirname(from), to)]),
+  MOVES.filter(({ anchor }) => anchor === null).map(({ path, link }) => [path, link]),
 );
+
+/** Returns the relative link to the new place of each listed section of an old page, by anchor. */
+export function movedSectionsOf(path: string): Record<string, string> {
+  const sections: Record<string, string> = {};
+  for (const move of MOVES)
+    if (move.path === path && move.anchor !== null) sections[move.anchor] = move.link;
+  return sections;
+}
 
 /** Writes the forwarding pages below `root`, in the form that `quorlite help` follows. */
 export function writeMovedPages(root: string = ROOT): void {
@@ -53,4 +49,11 @@ export function writeMovedPages(root: string = ROOT): void {
     mkdirSync(dirname(file), { recursive: true });
     writeFileSync(file, text);
   }
+}
+
+function moveOf(line: string): Move {
+  const [, page, anchor = null, to] = /^([^ #]+)(?:#(\S+))? (\S+)$/.exec(line) ?? [];
+  if (page === undefined || to === undefined)
+    throw new Error(`scripts/moved-pages.txt has a malformed line: ${line}`);
+  return { path: `docs/${page}`, anchor, link: posix.relative(posix.dirname(page), to) };
 }

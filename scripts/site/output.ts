@@ -8,13 +8,22 @@ import { listFiles } from '../files.ts';
 /** Stands for the site's host while links are resolved. */
 const ORIGIN = 'https://site.invalid';
 
+/** An old page, and the relative links to the new places of that page and of its sections. */
+export interface Forward {
+  readonly path: string;
+  readonly link: string;
+  readonly sections: Readonly<Record<string, string>>;
+}
+
 /**
  * Writes the page that forwards from the Markdown file `path` to `link`.
  *
- * A reader's anchor is kept if the new page has it. Otherwise the anchor of `link` applies.
+ * A reader's anchor leads to its section's new place, if `sections` has that. Otherwise the anchor
+ * is kept if the new page has it, or else the anchor of `link` applies.
  */
-export function writeForward(site: string, path: string, link: string): void {
-  const href = link.replace(/\.md(?=#|$)/, '.html');
+export function writeForward(site: string, { path, link, sections }: Forward): void {
+  const href = hrefOf(link);
+  const hrefs = Object.entries(sections).map(([anchor, place]) => [anchor, hrefOf(place)]);
   const file = href.replace(/#.*/, '');
   const anchors = anchorsIn(readFileSync(join(site, posix.dirname(path), file), 'utf8'));
   const html = `<!doctype html>
@@ -26,9 +35,10 @@ export function writeForward(site: string, path: string, link: string): void {
 <noscript><meta http-equiv="refresh" content="0; url=${href}"></noscript>
 <p>This page has <a href="${href}">moved</a>.</p>
 <script>
+const anchor = location.hash.slice(1);
 const target = new URL(document.links[0].href);
-if (${JSON.stringify(anchors)}.includes(location.hash.slice(1))) target.hash = location.hash;
-location.replace(target);
+if (${JSON.stringify(anchors)}.includes(anchor)) target.hash = anchor;
+location.replace(new Map(${JSON.stringify(hrefs)}).get(anchor) ?? target);
 </script>
 </html>
 `;
@@ -64,6 +74,10 @@ export function findBrokenLinks(site: string, base: string): string[] {
     }
   }
   return broken;
+}
+
+function hrefOf(link: string): string {
+  return link.replace(/\.md(?=#|$)/, '.html').replace(/README\.html/, 'index.html');
 }
 
 function anchorsIn(html: string): string[] {

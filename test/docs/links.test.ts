@@ -6,7 +6,7 @@ import { basename, dirname, join, relative } from 'node:path';
 import { test } from 'node:test';
 
 import { AREAS } from '../../scripts/areas.ts';
-import { FORWARDS, writeMovedPages } from '../../scripts/moved-pages.ts';
+import { FORWARDS, MOVES, writeMovedPages } from '../../scripts/moved-pages.ts';
 import { ROOT } from '../../scripts/root.ts';
 import { readPage } from '../../src/cli/help/manual.ts';
 import { readPages } from './pages.ts';
@@ -47,6 +47,16 @@ test('each released page and anchor still exists, or its page forwards to anothe
     const lost = anchors.filter((anchor) => !anchorsOf(path).includes(anchor));
     broken.push(...lost.map((anchor) => `${path}#${anchor}`));
   }
+  assert.deepEqual(broken, []);
+});
+
+test('each page and section that has moved leads to a page and a heading that exist', () => {
+  const broken = MOVES.filter(({ path, link }) => {
+    const [file = '', anchor] = link.split('#');
+    const target = join(dirname(path), file);
+    const hasAnchor = anchor === undefined || anchorsOf(target).includes(anchor);
+    return !FORWARDS.has(path) || !pages.has(target) || FORWARDS.has(target) || !hasAnchor;
+  });
   assert.deepEqual(broken, []);
 });
 
