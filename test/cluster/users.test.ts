@@ -336,14 +336,14 @@ async function askUntilReady(url: string): Promise<Response> {
   });
 }
 
-test('quorlite user: the examples in security.md take effect on all nodes', async () => {
+test('quorlite user: the examples in users.md take effect on all nodes', async () => {
   await using cluster = await startCluster(3, ELECTION_ARGS);
   const [first = '', second = '', third = ''] = cluster.urls;
   await using anonymous = connect({ nodes: [first] });
   await anonymous.databases.create('shop');
   await anonymous.database('shop').execute`CREATE TABLE article (name TEXT)`;
   await anonymous.batch(['CREATE TABLE city (name TEXT)', 'CREATE TABLE secret (word TEXT)']);
-  const page = readFileSync('docs/production/security.md', 'utf8');
+  const page = readFileSync('docs/guide/users.md', 'utf8');
   const [, changes = '', listing = ''] = /```sh\n(echo .*?)```.*?```sh\n(.*?)```/s.exec(page) ?? [];
   const program = `'${process.execPath}' '${MAIN}' "$@" --url ${first}`;
   const script = `set -e; quorlite() { ${program}; }\n${changes}${listing}`;
