@@ -31,7 +31,8 @@ test("an EventSource behind the manual's nginx misses nothing across restarts", 
   await db.databases.configure('main', { changes: true });
   const { directory } = cluster;
   const [port] = await findFreePorts(1);
-  const manual = await readFile(new URL('../../docs/develop/changes.md', import.meta.url), 'utf8');
+  const source = new URL('../../docs/reference/change-streams.md', import.meta.url);
+  const manual = await readFile(source, 'utf8');
   const block = /```nginx\n(.*?)```/s.exec(manual)?.[1] ?? assert.fail('no block for nginx');
   await writeFile(`${directory}/index.html`, PAGE);
   await writeFile(
