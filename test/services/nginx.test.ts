@@ -31,8 +31,8 @@ test("an EventSource behind the manual's nginx misses nothing across restarts", 
   await db.databases.configure('main', { changes: true });
   const { directory } = cluster;
   const [port] = await findFreePorts(1);
-  const source = new URL('../../docs/reference/change-streams.md', import.meta.url);
-  const manual = await readFile(source, 'utf8');
+  const path = new URL('../../docs/reference/change-streams.md', import.meta.url);
+  const manual = await readFile(path, 'utf8');
   const block = /```nginx\n(.*?)```/s.exec(manual)?.[1] ?? assert.fail('no block for nginx');
   await writeFile(`${directory}/index.html`, PAGE);
   await writeFile(
