@@ -5,18 +5,16 @@ import { test } from 'node:test';
 import { Client } from './client.suite.ts';
 import { type PragmaUse, usePragma } from './pragmas.ts';
 
-/** Each PRAGMA in the table in docs/develop/sql.md, with its documented effect. */
-const DOCUMENTED: readonly (readonly [name: string, effect: string])[] = readFileSync(
-  new URL('../../../docs/develop/sql.md', import.meta.url),
-  'utf8',
-)
-  .split('\n')
-  .flatMap((line) => {
-    const [, names = '', effect = ''] = line.split('|');
-    return [...names.matchAll(/`(\w+)`/g)].map(([, name = '']) => [name, effect.trim()] as const);
-  });
+const PAGE = readFileSync(new URL('../../../docs/reference/sql.md', import.meta.url), 'utf8');
+const [SECTION = ''] = /^## PRAGMAs\n.*?(?=^## )/ms.exec(PAGE) ?? [];
 
-/** How docs/develop/sql.md starts its description for each kind of PRAGMA. */
+/** Each PRAGMA in the table in docs/reference/sql.md, with its documented effect. */
+const DOCUMENTED = SECTION.split('\n').flatMap((line) => {
+  const [, names = '', effect = ''] = line.split('|');
+  return [...names.matchAll(/`(\w+)`/g)].map(([, name = '']) => [name, effect.trim()] as const);
+});
+
+/** How docs/reference/sql.md starts its description for each kind of PRAGMA. */
 const EFFECTS: Readonly<Record<PragmaUse['kind'], RegExp>> = {
   setting: /^Holds for the session, or without one for the whole database/,
   request: /^Holds for the session, or without one until the request ends/,
@@ -42,7 +40,7 @@ const VALUES: Readonly<Record<string, string>> = {
   wal_checkpoint: 'TRUNCATE',
 };
 
-test('docs/develop/sql.md documents the effect of every PRAGMA', () => {
+test('docs/reference/sql.md documents the effect of every PRAGMA', () => {
   const names = DOCUMENTED.map(([name]) => name);
   const known = new Client().rows('SELECT name FROM pragma_pragma_list').flat().map(String);
   // This SQLite build supports only UTF-8, so it does not list PRAGMA encoding.
