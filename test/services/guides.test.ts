@@ -6,14 +6,14 @@
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
 
 import { until } from '../cluster/nodes.ts';
 import { MAIN } from '../cluster/program.ts';
-import { readPages } from '../docs/pages.ts';
+import { type Block, parsePage, readPages } from '../docs/pages.ts';
 import { isolatedTest } from '../fault/isolated.ts';
 import { Network, NETWORK_NEEDS } from '../fault/network.ts';
 import { awaitNoProblems } from './no-problems.ts';
@@ -32,6 +32,10 @@ const ENV = {
   QUORLITE_ELECTION_TIMEOUT: '3s',
 };
 
+/** The page with a section for each application, and those with the steps that all share. */
+const APPLICATIONS_PAGE = 'docs/guide/common-applications.md';
+const SHARED_PAGES = new Set(['docs/guide/volumes.md', 'docs/guide/deploy-a-version.md']);
+
 const NODE_PID = "$(curl -s 'localhost:4001/status?key=os.pid')";
 
 /** Returns the words that run shell code on a machine. */
@@ -47,10 +51,7 @@ for (const name of ['node', 'pocketbase', 'django', 'gitea', 'rails'])
   });
 
 async function follow(name: string): Promise<void> {
-  const pages = readPages().filter(({ path }) =>
-    [`docs/protect/${name}.md`, 'docs/protect/volumes.md'].includes(path),
-  );
-  const blocks = pages.flatMap((page) => page.blocks);
+  const blocks = blocksFor(name);
   const step = (which: string): string =>
     blocks.find(({ attribute }) => attribute === `step=${which}`)?.code ?? assert.fail(which);
   const specs = new Network(3).specs(ROOT);
@@ -107,6 +108,15 @@ async function follow(name: string): Promise<void> {
     // The end of this process ends all others in its namespace.
     setImmediate(() => process.exit());
   }
+}
+
+/** Returns the blocks of the application's section, and of the shared pages. */
+function blocksFor(name: string): readonly Block[] {
+  const text = readFileSync(join(import.meta.dirname, '../..', APPLICATIONS_PAGE), 'utf8');
+  const section = text.split(/^## /m).find((one) => one.toLowerCase().startsWith(`${name}\n`));
+  const own = parsePage(APPLICATIONS_PAGE, section ?? assert.fail(name));
+  const shared = readPages().filter(({ path }) => SHARED_PAGES.has(path));
+  return [own, ...shared].flatMap((page) => page.blocks);
 }
 
 /** Starts the killed node, and restarts each node in turn. No problem may remain. */
