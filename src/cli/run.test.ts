@@ -127,7 +127,7 @@ test('run() prints a page of the manual, and no other file', async () => {
     assert.match((await runAndListen(['help', topic])).stdout, /^# .*volume(?![^]*<(?:!--|a id))/);
   assert.match((await runAndListen(['help', 'docs/deploy-run.md'])).stdout, /## HAProxy/);
   assert.match((await runAndListen(['help', 'applications.md'])).stdout, /## Deploy a new version/);
-  assert.match((await runAndListen(['help', 'QuorliteDiskFull'])).stdout, /^# QuorliteDiskFull/);
+  assert.match((await runAndListen(['help', 'QuorliteDiskFull'])).stdout, /^## QuorliteDiskFull/m);
   for (const topic of [
     'nothing',
     'runbook/../../README.md',

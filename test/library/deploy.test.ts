@@ -9,6 +9,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 
 import { silentLogger } from '../../src/base/pure/logger.ts';
+import { PROBLEMS } from '../../src/base/pure/problems/table.ts';
+import { listPages } from '../../src/cli/help/manual.ts';
 import { readConfigFile } from '../../src/cli/options/file.ts';
 import { type OptionSources, resolveOptions, variableName } from '../../src/cli/options/table.ts';
 import { runOptions } from '../../src/cli/run-command/options.ts';
@@ -106,19 +108,28 @@ test('a pod accepts each name by which Kubernetes resolves it', async () => {
   assert.equal(await statusOf('quorlite.example'), 421);
 });
 
-test('each alert links to its own page of the runbook, and each page has an alert', () => {
+test('each alert links to its own section of the runbook, which lists its severity', () => {
+  const index = read('docs/runbook/README.md').split('\n');
   const rules = read('deploy/prometheus/alerts.yaml').split('- alert: ').slice(1);
-  const pages = rules.map((rule) => {
+  const linked = rules.map((rule) => {
     const [name = ''] = rule.split('\n');
-    const page = `docs/runbook/${name}.md`;
-    assert(rule.includes(`runbook: ${page}\n`), name);
-    assert.match(read(page), new RegExp(`^# ${name}\n.*\n## Check\n.*\n## Fix\n`, 's'));
-    const severity = /severity: .*/
-      .exec(rule)?.[0]
-      .match(/critical|warning/g)
-      ?.join(' or ');
-    assert(read('docs/runbook/README.md').includes(`(${name}.md) | ${severity} |`), name);
-    return `${name}.md`;
+    const [, page = '', anchor] = /runbook: docs\/runbook\/(.*)#(.*)/.exec(rule) ?? [];
+    assert.equal(anchor, name.toLowerCase());
+    const link = `[${name}](${page}#${anchor})`;
+    const [, , critical, warning] = index.find((row) => row.includes(link))?.split('|') ?? [];
+    const severity = /severity: .*/.exec(rule)?.[0] ?? assert.fail(name);
+    assert.equal(critical?.includes(link), severity.includes('critical'), name);
+    assert.equal(warning?.includes(link), severity.includes('warning'), name);
+    return `${page} ## ${name}`;
   });
-  assert.deepEqual(readdirSync(join(ROOT, 'docs/runbook')).sort(), [...pages, 'README.md'].sort());
+  const sections = readdirSync(join(ROOT, 'docs/runbook')).flatMap((page) => {
+    const headings = read(`docs/runbook/${page}`).match(/^## Quorlite.*/gm) ?? [];
+    return headings.map((heading) => `${page} ${heading}`);
+  });
+  assert.deepEqual(sections.toSorted(), linked.toSorted());
+});
+
+test('each kind of problem names a page that has not moved', () => {
+  const named = Object.values(PROBLEMS).flatMap(({ page }) => page ?? []);
+  assert.deepEqual([...new Set(named).difference(new Set(listPages()))], []);
 });

@@ -195,8 +195,8 @@ test('only the permission all shows the names, but status shows each problem', a
   assert.ok(shown.unprotected_files.some(({ path }) => path === '/srv/outside.db'));
 });
 
-test('a heap snapshot needs the permission that the page on monitoring names', async () => {
-  const page = fs.readFileSync(new URL('../../docs/production/monitoring.md', import.meta.url));
+test('a heap snapshot needs the permission that the page on diagnostics names', async () => {
+  const page = fs.readFileSync(new URL('../../docs/reference/diagnostics.md', import.meta.url));
   const [, named] = /^A heap snapshot .* needs the permission `(\w+)`/m.exec(String(page)) ?? [];
   const refusal = await ask(monitor, { method: 'GET', path: '/debug/pprof/heap' });
   assert.equal(/needs the (\w+) permission/.exec(refusal.text)?.[1], named ?? 'a permission');

@@ -25,7 +25,7 @@ interface Rule {
 
 /** Returns the first block of a language that begins with `start` in a page of the manual. */
 function blockOf(page: string, language: string, start: string): string {
-  const text = readFileSync(join(ROOT, 'docs/production', page), 'utf8');
+  const text = readFileSync(join(ROOT, 'docs', page), 'utf8');
   return (
     new RegExp(`\`\`\`${language}\n(${start}.*?)\`\`\``, 's').exec(text)?.[1] ?? assert.fail(page)
   );
@@ -34,7 +34,7 @@ function blockOf(page: string, language: string, start: string): string {
 test("the manual's Prometheus scrapes a node with the manual's users, and alerts", async () => {
   using directory = mkdtempDisposableSync(join(tmpdir(), 'quorlite-prometheus-'));
   const cwd = directory.path;
-  execFileSync('sh', ['-c', blockOf('deploy.md', 'sh', 'cat > users.json')], { cwd });
+  execFileSync('sh', ['-c', blockOf('reference/deploy.md', 'sh', 'cat > users.json')], { cwd });
   const users = JSON.parse(readFileSync(join(cwd, 'users.json'), 'utf8')) as Record<
     string,
     string
@@ -54,7 +54,7 @@ test("the manual's Prometheus scrapes a node with the manual's users, and alerts
   const out = { url: 'http://127.0.0.1:1/' };
   await db.databases.configure('main', { sinks: { out, brief: { ...out, triesMax: 1 } } });
 
-  const job = blockOf('monitoring.md', 'yaml', 'rule_files').replace(
+  const job = blockOf('guide/monitoring.md', 'yaml', 'rule_files').replace(
     /targets: .*/,
     `targets: ['${http}']`,
   );

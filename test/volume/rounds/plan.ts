@@ -48,7 +48,7 @@ export interface TimedMishap {
   readonly afterMs: number;
 }
 
-/** The remedies of `docs/runbook/QuorliteDiskFull.md`. */
+/** The remedies of `docs/guide/disk-full.md`. */
 const WAYS_OUT = [
   'enlarge all',
   'enlarge a majority',

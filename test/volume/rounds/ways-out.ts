@@ -1,4 +1,4 @@
-/** An operator follows `docs/runbook/QuorliteDiskFull.md`, and does nothing else. */
+/** An operator follows `docs/guide/disk-full.md` and its links, and does nothing else. */
 
 import assert from 'node:assert/strict';
 import { readFile, rm } from 'node:fs/promises';
