@@ -39,7 +39,7 @@ test('a problem of the driver is in the log, status, doctor, a metric and /ready
   const status = statusLines(summaryOf(await survey(target, 15_000))).join('\n');
   assert.match(status, /^error .*kubelet has not registered the driver/m);
   const finding = (await checkCluster(target)).find(({ check }) => check === 'kubernetes');
-  assert.match(String(finding?.advice), /--kubelet-dir.*QuorliteKubernetesProblem/);
+  assert.match(String(finding?.advice), /--kubelet-dir.*start-the-application/);
   assert.match(await metrics(), /^quorlite_kubernetes_problems 1$/m);
 
   node.problems.clear(problem);

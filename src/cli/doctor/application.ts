@@ -67,7 +67,7 @@ function judgeState(report: ApplicationReport): Finding {
   if (report.state === 'starting')
     return found({ ...problem, level: 'warning', remedy: 'If that lasts, check --health' });
   if (report.state !== 'stopped') return judge('application', message);
-  const page = 'runbook/QuorliteApplicationStopped.md';
+  const page = 'start-the-application.md';
   return found({ ...problem, level: 'warning', remedy: 'Run "quorlite app start"', page });
 }
 

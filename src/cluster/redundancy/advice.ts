@@ -104,7 +104,7 @@ export function remedyOf(state: RedundancyState, groups: readonly SurvivalGroup[
   const start = `Start ${[...silent].join(', ')}`;
   if (state === 'damaged') {
     const last =
-      'check the disks, and restore or delete what is damaged (quorlite help redundancy.md)';
+      'check the disks, and restore or delete what is damaged (quorlite help save-the-data.md)';
     return silent.size === 0 ? capitalized(last) : `${start}. If no repair follows, ${last}`;
   }
   if (state !== 'unavailable') {

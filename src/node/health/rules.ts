@@ -58,7 +58,7 @@ export function* chainProblemsOf({ chains }: Pick<NodeReport, 'chains'>): Proble
     check: 'chain',
     message: `The replication chain of database ${namesText(short)} has too few nodes`,
     remedy: 'Start the missing nodes, or reconfigure the chain',
-    page: 'runbook/QuorliteChainMemberMissing.md',
+    page: 'bring-a-node-back.md',
   };
 }
 

@@ -1,6 +1,48 @@
 /** An `error` needs action now, and a `warning` can wait for working hours. */
 export type ProblemLevel = 'warning' | 'error';
 
+/** The name of a check in `quorlite doctor`. Users' scripts match it, so a released name stays. */
+export type ProblemCheck =
+  | 'access'
+  | 'address'
+  | 'application'
+  | 'archive'
+  | 'backup'
+  | 'certificate'
+  | 'clock'
+  | 'configuration'
+  | 'copy'
+  | 'discovery'
+  | 'disk'
+  | 'files'
+  | 'health'
+  | 'history'
+  | 'identity'
+  | 'kubernetes'
+  | 'leader'
+  | 'memory'
+  | 'metrics'
+  | 'node'
+  | 'placement'
+  | 'processor'
+  | 'queue'
+  | 'quorum'
+  | 'recovery'
+  | 'redundancy'
+  | 'restarts'
+  | 'restore'
+  | 'secret'
+  | 'setup'
+  | 'sidecar'
+  | 'sinks'
+  | 'space'
+  | 'sql'
+  | 'sync'
+  | 'takeover'
+  | 'version'
+  | 'volume'
+  | 'watchdog';
+
 /**
  * How a problem ends:
  *
@@ -22,14 +64,13 @@ export type ProblemEnding =
 /** A row of the table of problems. Its texts have no last full stop. */
 export interface ProblemDefinition {
   readonly level: ProblemLevel;
-  /** The name of the check in `quorlite doctor`. */
-  readonly check: string;
+  readonly check: ProblemCheck;
   /** What is wrong, without particulars. It is the message in the log. */
   readonly title: string;
   /** What the operator can do. */
   readonly remedy: string;
   readonly ends: ProblemEnding;
-  /** The page that says more, as `quorlite help` takes it. */
+  /** The page that says more, as `quorlite help` takes it: a file name without its folder. */
   readonly page?: string;
   /** For so long, the state is not yet a problem, because a start or an election explains it. */
   readonly patienceMs?: number;

@@ -6,7 +6,7 @@ export const APPLICATION_PROBLEMS = {
     title: 'The application does not serve',
     remedy: 'For the reason, run "quorlite app status"',
     ends: { by: 'cause', when: 'the application serves' },
-    page: 'runbook/QuorliteApplicationDown.md',
+    page: 'start-the-application.md',
     follows: { anywhere: ['no-majority'], isTold: true },
     isSeenByClient: true,
   },
@@ -24,7 +24,7 @@ export const APPLICATION_PROBLEMS = {
     title: 'No node is ready to take the application over',
     remedy: 'Start another node with the same command',
     ends: { by: 'cause', when: 'a standby is ready' },
-    page: 'runbook/QuorliteApplicationBlocked.md',
+    page: 'start-the-application.md',
     follows: { anywhere: ['takeover-blocked', 'disk-blocks-takeover', 'node-down'], isTold: true },
     isSeenByClient: true,
   },
@@ -34,7 +34,7 @@ export const APPLICATION_PROBLEMS = {
     title: 'This node could not start the application',
     remedy: 'Correct what the message names',
     ends: { by: 'cause', when: 'the node could start it' },
-    page: 'runbook/QuorliteApplicationBlocked.md',
+    page: 'start-the-application.md',
   },
   'disk-blocks-takeover': {
     level: 'warning',
@@ -42,7 +42,7 @@ export const APPLICATION_PROBLEMS = {
     title: 'This node could not start the application, because of its disk',
     remedy: 'Check the disk and its free space',
     ends: { by: 'cause', when: 'the node could start it' },
-    page: 'runbook/QuorliteApplicationBlocked.md',
+    page: 'start-the-application.md',
     follows: { here: ['disk-full', 'disk-sick'] },
   },
   'application-setup': {
@@ -51,7 +51,7 @@ export const APPLICATION_PROBLEMS = {
     title: "The application's setup could spoil a failover",
     remedy: 'Correct what the message names',
     ends: { by: 'cause', when: 'the setup is corrected' },
-    page: 'runbook/QuorliteApplicationBlocked.md',
+    page: 'start-the-application.md',
   },
   'health-failing': {
     level: 'warning',
@@ -59,7 +59,7 @@ export const APPLICATION_PROBLEMS = {
     title: 'The application does not pass its health check',
     remedy: "Check the application's output, and --health",
     ends: { by: 'cause', when: 'the check passes, or the application stops' },
-    page: 'runbook/QuorliteApplicationDown.md',
+    page: 'start-the-application.md',
     patienceMs: 60_000,
   },
   'application-failing': {
@@ -72,7 +72,7 @@ export const APPLICATION_PROBLEMS = {
       when: 'it has not failed for 15 minutes',
       whyNoLoss: "The volume keeps the application's data",
     },
-    page: 'runbook/QuorliteApplicationRestarts.md',
+    page: 'start-the-application.md',
   },
   'command-blocked': {
     level: 'warning',
@@ -89,7 +89,7 @@ export const APPLICATION_PROBLEMS = {
     title: 'The sidecar has stopped the replication of a table',
     remedy: 'Run "quorlite sidecar-resume"',
     ends: { by: 'cause', when: 'the table is replicated again' },
-    page: 'runbook/QuorliteSidecarStopped.md',
+    page: 'mend-a-sidecar.md',
   },
   'sidecar-behind': {
     level: 'warning',
@@ -97,7 +97,7 @@ export const APPLICATION_PROBLEMS = {
     title: 'The sidecar cannot replicate its changes',
     remedy: 'Check that a majority of the nodes runs',
     ends: { by: 'cause', when: 'the sidecar has caught up' },
-    page: 'runbook/QuorliteSidecarBehind.md',
+    page: 'mend-a-sidecar.md',
   },
   'sidecar-conflicts': {
     level: 'warning',
@@ -105,7 +105,7 @@ export const APPLICATION_PROBLEMS = {
     title: 'The sidecar has saved conflicts',
     remedy: 'Review them with "quorlite sidecar-conflicts"',
     ends: { by: 'cause', when: 'the conflicts are deleted' },
-    page: 'runbook/QuorliteSidecarConflicts.md',
+    page: 'mend-a-sidecar.md',
   },
   'sidecar-table-local': {
     level: 'warning',
@@ -113,7 +113,7 @@ export const APPLICATION_PROBLEMS = {
     title: 'The rows of a table without a primary key are not replicated',
     remedy: 'Its rows exist only in this file. Give the table a primary key',
     ends: { by: 'cause', when: 'the table has a key, or is dropped' },
-    page: 'sidecar-schema.md',
+    page: 'sidecar.md',
   },
   'sidecar-orphans': {
     level: 'warning',
@@ -121,7 +121,7 @@ export const APPLICATION_PROBLEMS = {
     title: 'Rows refer to rows that do not exist',
     remedy: 'Find them with PRAGMA foreign_key_check, and delete or correct them',
     ends: { by: 'cause', when: 'no such row is left' },
-    page: 'runbook/QuorliteSidecarOrphans.md',
+    page: 'mend-a-sidecar.md',
   },
   'sidecar-keys-collide': {
     level: 'warning',
@@ -129,6 +129,6 @@ export const APPLICATION_PROBLEMS = {
     title: 'Two nodes can give the same key to new rows',
     remedy: 'Give the table keys that cannot collide',
     ends: { by: 'cause', when: 'the table has such keys' },
-    page: 'runbook/QuorliteSidecarKeysCollide.md',
+    page: 'mend-a-sidecar.md',
   },
 } as const;

@@ -3,7 +3,7 @@ import type { ProblemDefinition } from '../definition.ts';
 const DRIVER = {
   level: 'error',
   check: 'kubernetes',
-  page: 'runbook/QuorliteKubernetesProblem.md',
+  page: 'start-the-application.md',
 } as const;
 
 type ContainerKind =

@@ -15,7 +15,7 @@ export const DATA_PROBLEMS = {
     title: 'The archive is behind, or cannot be restored',
     remedy: 'Check that the node can reach and write the storage',
     ends: { by: 'cause', when: 'the archive is complete, and less than a minute behind' },
-    page: 'runbook/QuorliteArchiveBehind.md',
+    page: 'mend-the-archive.md',
     follows: { here: ['archive-in-use'], anywhere: ['archive-ahead'] },
   },
   'archive-in-use': {
@@ -33,7 +33,7 @@ export const DATA_PROBLEMS = {
     title: 'The archive is not shared',
     remedy: 'Give all nodes an archive on the same storage',
     ends: { by: 'cause', when: 'all nodes can read what the writer stores' },
-    page: 'runbook/QuorliteArchiveBehind.md',
+    page: 'mend-the-archive.md',
     follows: { here: ['archive-behind'] },
   },
   'archive-unwritten': {
@@ -42,7 +42,7 @@ export const DATA_PROBLEMS = {
     title: 'No node writes the archive',
     remedy: 'Give --archive to every node',
     ends: { by: 'cause', when: 'a node writes it' },
-    page: 'runbook/QuorliteArchiveBehind.md',
+    page: 'mend-the-archive.md',
     follows: { anywhere: ['no-majority'] },
     isSeenByClient: true,
   },
@@ -52,7 +52,7 @@ export const DATA_PROBLEMS = {
     title: 'Background work is overdue for the archive',
     remedy: 'Correct the error that the message names',
     ends: { by: 'cause', when: 'the archive has the writes' },
-    page: 'runbook/QuorliteWorkOverdue.md',
+    page: 'mend-the-archive.md',
     follows: { anywhere: ['archive-behind', 'no-majority'], isTold: true },
   },
   'archive-interrupted': {
@@ -61,7 +61,7 @@ export const DATA_PROBLEMS = {
     title: 'The writer of the archive has met gaps or lost objects',
     remedy: 'Some earlier moments may not be restorable. Run "quorlite archive verify"',
     ends: { by: 'dismissal' },
-    page: 'runbook/QuorliteArchiveGap.md',
+    page: 'mend-the-archive.md',
     follows: { anywhere: ['archive-period-lost'], isTold: true },
   },
   'work-overdue': {
@@ -70,7 +70,7 @@ export const DATA_PROBLEMS = {
     title: 'Background work is overdue',
     remedy: 'Correct the error that the message names',
     ends: { by: 'cause', when: 'the sink, the backup or the history has caught up' },
-    page: 'runbook/QuorliteWorkOverdue.md',
+    page: 'mend-the-archive.md',
     follows: { anywhere: ['no-majority'] },
   },
   'files-lost': {
@@ -79,7 +79,7 @@ export const DATA_PROBLEMS = {
     title: 'Cannot repair damaged or missing files, because no node has them',
     remedy: 'Check the disks, and restore or delete the files',
     ends: { by: 'cause', when: 'the files are repaired, restored or deleted' },
-    page: 'runbook/QuorliteDataDamaged.md',
+    page: 'save-the-data.md',
     follows: { anywhere: ['damaged', 'at-risk', 'copy-damaged'], isTold: true },
     isOfCluster: true,
   },
@@ -89,7 +89,7 @@ export const DATA_PROBLEMS = {
     title: 'Cannot repair damaged or missing files yet',
     remedy: 'Start the other nodes, and check the disk',
     ends: { by: 'cause', when: 'the files are repaired' },
-    page: 'runbook/QuorliteDataDamaged.md',
+    page: 'save-the-data.md',
     follows: { anywhere: ['damaged', 'at-risk', 'copy-damaged'], isTold: true },
   },
   'other-files-damaged': {
@@ -98,7 +98,7 @@ export const DATA_PROBLEMS = {
     title: 'Cannot repair damaged or missing files of the history, or of the node itself',
     remedy: 'Start the other nodes, and check the disk',
     ends: { by: 'cause', when: 'the files are repaired, or no longer needed' },
-    page: 'runbook/QuorliteDataDamaged.md',
+    page: 'save-the-data.md',
   },
   'files-repaired': {
     level: 'warning',
@@ -110,7 +110,7 @@ export const DATA_PROBLEMS = {
       when: 'a day has passed, or the node restarts',
       whyNoLoss: 'The files are whole again',
     },
-    page: 'redundancy.md',
+    page: 'health.md',
   },
   'scrub-incomplete': {
     level: 'warning',
@@ -118,7 +118,7 @@ export const DATA_PROBLEMS = {
     title: 'The background check has left something out',
     remedy: 'Correct the cause, and run "quorlite verify"',
     ends: { by: 'cause', when: 'a pass has read everything' },
-    page: 'redundancy.md',
+    page: 'health.md',
   },
   'scrub-off': {
     level: 'warning',
@@ -126,7 +126,7 @@ export const DATA_PROBLEMS = {
     title: 'The background check is off, so damage stays unseen',
     remedy: 'Remove --scrub-rate 0',
     ends: { by: 'cause', when: 'the check is on' },
-    page: 'redundancy.md',
+    page: 'health.md',
     isSeenByClient: true,
   },
 } as const;

@@ -1,6 +1,6 @@
 import type { ProblemDefinition } from '../definition.ts';
 
-const UNPROTECTED = { check: 'files', page: 'runbook/QuorliteFileUnprotected.md' } as const;
+const UNPROTECTED = { check: 'files', page: 'change-the-set-up.md' } as const;
 
 const WITH_MOUNT = {
   by: 'lapse',
@@ -81,7 +81,7 @@ export const FILE_PROBLEMS: Readonly<Record<FileKind, ProblemDefinition>> = {
       afterMs: 86_400_000,
       whyNoLoss: 'The application itself has replaced or deleted the file',
     },
-    page: 'volume-restore.md',
+    page: 'volume-data.md',
   },
   'file-unprotected': {
     ...UNPROTECTED,
@@ -117,7 +117,7 @@ export const FILE_PROBLEMS: Readonly<Record<FileKind, ProblemDefinition>> = {
     title: 'A volume lacks a part of the folder from which it was made',
     remedy: 'If you need that part, copy it into the volume. The log names the files',
     ends: { by: 'dismissal' },
-    page: 'volume-moves.md',
+    page: 'volume-data.md',
   },
   'move-in-late-writer': {
     level: 'error',
@@ -125,7 +125,7 @@ export const FILE_PROBLEMS: Readonly<Record<FileKind, ProblemDefinition>> = {
     title: 'A program has used a folder after it was loaded. Its changes are only in the originals',
     remedy: 'Stop that program, and compare the originals with the volume',
     ends: { by: 'dismissal' },
-    page: 'volume-moves.md',
+    page: 'volume-data.md',
   },
   'orphan-dropped': {
     level: 'warning',
@@ -159,7 +159,7 @@ export const FILE_PROBLEMS: Readonly<Record<FileKind, ProblemDefinition>> = {
     title: 'Cannot free the space of deleted files',
     remedy: "Check the disk, and the permissions in the node's data directory",
     ends: { by: 'quiet', afterMs: 600_000, whyNoLoss: 'The files were deleted on purpose' },
-    page: 'volume-space.md',
+    page: 'disk-space.md',
     patienceMs: 10_000,
   },
   'volume-hidden': {

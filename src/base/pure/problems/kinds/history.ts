@@ -43,7 +43,7 @@ export const HISTORY_PROBLEMS = {
     title: 'This node has given up the earlier changes of a database',
     remedy: 'Check the disk. Subscribers that are behind may need another node, or a new start',
     ends: { by: 'dismissal' },
-    page: 'changes.md',
+    page: 'change-streams.md',
   },
   'backup-failing': {
     level: 'warning',
@@ -51,7 +51,7 @@ export const HISTORY_PROBLEMS = {
     title: 'An automatic backup keeps failing',
     remedy: 'Correct the error that the message names',
     ends: { by: 'cause', when: 'a backup succeeds, or another node takes the backups over' },
-    page: 'backups.md',
+    page: 'mend-the-archive.md',
     patienceMs: 10_000,
     follows: { anywhere: ['no-majority'] },
   },

@@ -70,7 +70,7 @@ export const IDENTITY_PROBLEMS = {
     title: 'A member has come back empty, or has long been silent, and counts as no copy',
     remedy: 'Start it with its disk. If that is lost, remove the member, and let it join again',
     ends: { by: 'cause', when: 'the member connects with its data, or is removed' },
-    page: 'redundancy.md',
+    page: 'bring-a-node-back.md',
     isOfCluster: true,
     follows: { anywhere: ['no-majority'] },
   },

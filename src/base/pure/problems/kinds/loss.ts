@@ -6,7 +6,7 @@ export const LOSS_PROBLEMS = {
     title: 'A sink has lost changes',
     remedy: 'Give the receiver the missing rows. The log names each loss',
     ends: { by: 'dismissal' },
-    page: 'runbook/QuorliteSinkLostChanges.md',
+    page: 'mend-the-archive.md',
   },
   'queued-write-failed': {
     level: 'warning',
@@ -15,7 +15,7 @@ export const LOSS_PROBLEMS = {
     remedy:
       "Find the errors in that node's log, and repeat the writes. With ?wait, a client sees them",
     ends: { by: 'dismissal' },
-    page: 'http.md',
+    page: 'http-api.md',
   },
   'queued-write-discarded': {
     level: 'error',
@@ -23,7 +23,7 @@ export const LOSS_PROBLEMS = {
     title: 'Discarded the writes that were still queued at shutdown',
     remedy: 'Check the last queued writes before that time, and repeat those that are missing',
     ends: { by: 'dismissal' },
-    page: 'http.md',
+    page: 'http-api.md',
   },
   'unsynced-changes-lost': {
     level: 'warning',
@@ -31,7 +31,7 @@ export const LOSS_PROBLEMS = {
     title: 'A mount with --durability fsync has ended before a majority confirmed its last changes',
     remedy: "Check the application's last writes before that time. All that it has synced is safe",
     ends: { by: 'dismissal' },
-    page: 'volumes.md',
+    page: 'volume-speed.md',
   },
   'initial-data-missing': {
     level: 'warning',
@@ -62,7 +62,7 @@ export const LOSS_PROBLEMS = {
     title: 'A period of a database may be lost in the archive. See "quorlite archive list"',
     remedy: 'Find out what deletes or alters objects in the storage',
     ends: { by: 'dismissal' },
-    page: 'runbook/QuorliteArchiveGap.md',
+    page: 'mend-the-archive.md',
   },
   'archive-uncompared': {
     level: 'warning',
@@ -79,7 +79,7 @@ export const LOSS_PROBLEMS = {
     title: 'The sidecar has left rows out, or has lost tables of its own',
     remedy: "Compare the rows with another node's, and correct the cause in the application",
     ends: { by: 'dismissal' },
-    page: 'sidecar-operations.md',
+    page: 'sidecar.md',
   },
   'misquoted-copy': {
     level: 'warning',

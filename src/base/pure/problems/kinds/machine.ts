@@ -6,7 +6,7 @@ export const MACHINE_PROBLEMS = {
     title: 'The disk is full: writes are refused until there is space',
     remedy: 'Free some space',
     ends: { by: 'cause', when: 'there is space again' },
-    page: 'runbook/QuorliteDiskFull.md',
+    page: 'disk-full.md',
   },
   'space-low': {
     level: 'warning',
@@ -23,7 +23,7 @@ export const MACHINE_PROBLEMS = {
     title: 'The disk hangs or is far slower than the others',
     remedy: 'Check the disk, or replace the node',
     ends: { by: 'cause', when: 'the disk keeps up with the others' },
-    page: 'runbook/QuorliteDiskSick.md',
+    page: 'speed-up-a-node.md',
   },
   'disk-slow': {
     level: 'warning',
@@ -40,7 +40,7 @@ export const MACHINE_PROBLEMS = {
     title: 'The node is starved of processor time, so it answers late and can lose elections',
     remedy: 'Give it more processor time and no swap, or raise --election-timeout on all nodes',
     ends: { by: 'cause', when: "the node's timers are on time again" },
-    page: 'slow-disks.md',
+    page: 'health.md',
   },
   'clock-wrong': {
     level: 'warning',
@@ -48,7 +48,7 @@ export const MACHINE_PROBLEMS = {
     title: 'The clock of this node differs from those of the others',
     remedy: 'Synchronize the clocks with NTP',
     ends: { by: 'cause', when: 'the clocks agree within 2 s' },
-    page: 'runbook/QuorliteClockWrong.md',
+    page: 'change-the-set-up.md',
   },
   'clock-differs': {
     level: 'warning',
@@ -69,7 +69,7 @@ export const MACHINE_PROBLEMS = {
       when: 'a day has passed, or the node restarts',
       whyNoLoss: 'The log orders writes without the clock',
     },
-    page: 'runbook/QuorliteClockWrong.md',
+    page: 'change-the-set-up.md',
   },
   'certificate-expiring': {
     level: 'warning',
@@ -78,7 +78,7 @@ export const MACHINE_PROBLEMS = {
     remedy:
       'Replace the file; no restart is needed. For one of `quorlite init`, use `init --renew`',
     ends: { by: 'cause', when: 'the certificate is valid for 14 more days, and its CA for 60' },
-    page: 'runbook/QuorliteCertificateExpires.md',
+    page: 'change-the-set-up.md',
   },
   'certificate-expired': {
     level: 'error',
@@ -87,7 +87,7 @@ export const MACHINE_PROBLEMS = {
     remedy:
       'Replace the file; no restart is needed. For one of `quorlite init`, use `init --renew`',
     ends: { by: 'cause', when: 'the file is replaced' },
-    page: 'runbook/QuorliteCertificateExpires.md',
+    page: 'change-the-set-up.md',
   },
   'several-secrets': {
     level: 'warning',

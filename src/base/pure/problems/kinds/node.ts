@@ -24,7 +24,7 @@ export const NODE_PROBLEMS = {
     title: 'This node stays behind, because its disk has no room for the newer state',
     remedy: 'Free disk space on this node, or give it a larger disk',
     ends: { by: 'cause', when: 'the node has room, or has caught up' },
-    page: 'recovery.md',
+    page: 'free-space.md',
   },
   'restore-lacks-room': {
     level: 'error',
@@ -32,7 +32,7 @@ export const NODE_PROBLEMS = {
     title: 'A restore or a recovery waits for disk space',
     remedy: 'Free disk space, or enlarge the disk. The node then goes on by itself',
     ends: { by: 'cause', when: 'there is room' },
-    page: 'recovery.md',
+    page: 'free-space.md',
   },
   'refused-for-room': {
     level: 'warning',
@@ -40,7 +40,7 @@ export const NODE_PROBLEMS = {
     title: 'A large transaction, load, upload, fork or restore was refused for lack of disk space',
     remedy: 'Free disk space or enlarge the disks, and repeat the request',
     ends: { by: 'quiet', afterMs: 3_600_000, whyNoLoss: 'The client has got an error' },
-    page: 'runbook/QuorliteDiskFull.md',
+    page: 'free-space.md',
     follows: { anywhere: ['disk-full'], isTold: true },
   },
   'consistent-state-lost': {
@@ -49,7 +49,7 @@ export const NODE_PROBLEMS = {
     title: 'This node has given up its last consistent state, for lack of disk space',
     remedy: 'Free disk space on this node. Until it has caught up, do not rely on its copy',
     ends: { by: 'cause', when: 'the node has a consistent state again' },
-    page: 'recovery.md',
+    page: 'free-space.md',
   },
   'recovery-loss': {
     level: 'warning',

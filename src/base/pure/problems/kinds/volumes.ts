@@ -6,7 +6,7 @@ export const VOLUME_PROBLEMS = {
     title: 'The disks have no room for a volume',
     remedy: 'Delete files, or enlarge the disks',
     ends: { by: 'cause', when: 'the volume has room for 16 MiB' },
-    page: 'volume-space.md',
+    page: 'disk-full.md',
     follows: { anywhere: ['disk-full', 'space-low'], isTold: true },
     isOfCluster: true,
   },
@@ -16,7 +16,7 @@ export const VOLUME_PROBLEMS = {
     title: 'A volume lacks disk space, and refuses writes that need it',
     remedy: 'Delete files, or enlarge the disks',
     ends: { by: 'quiet', afterMs: 3_600_000, whyNoLoss: 'The program has got an error' },
-    page: 'volume-space.md',
+    page: 'disk-space.md',
     follows: { anywhere: ['volume-full'] },
   },
   'volume-near-limit': {
@@ -25,7 +25,7 @@ export const VOLUME_PROBLEMS = {
     title: 'A volume is near one of its limits',
     remedy: 'Delete or exclude files',
     ends: { by: 'cause', when: 'the volume is below 80 % of each limit' },
-    page: 'runbook/QuorliteVolumeFillsUp.md',
+    page: 'free-space.md',
   },
   'excluded-over-limit': {
     level: 'warning',
@@ -33,7 +33,7 @@ export const VOLUME_PROBLEMS = {
     title: "A volume's excluded files on this machine take it beyond its size limit",
     remedy: 'Delete excluded files while this machine has the volume, or raise --max-size',
     ends: { by: 'cause', when: 'the files fit within the limit' },
-    page: 'local-files.md',
+    page: 'volume-data.md',
   },
   'excluded-files-left': {
     level: 'warning',
@@ -41,7 +41,7 @@ export const VOLUME_PROBLEMS = {
     title: 'This machine has excluded files of a volume that the cluster lacks',
     remedy: 'Save what you need from "volumes" in --data, and then use quorlite volume erase',
     ends: { by: 'cause', when: 'the files are erased or moved away, or their volume is back' },
-    page: 'local-files.md',
+    page: 'volume-data.md',
   },
   'local-files-stuck': {
     level: 'warning',
@@ -49,7 +49,7 @@ export const VOLUME_PROBLEMS = {
     title: 'The node cannot maintain or delete the local files of volumes',
     remedy: 'Check the owners, the mounts and the free space of "volumes" in --data',
     ends: { by: 'cause', when: 'the next attempt succeeds' },
-    page: 'local-files.md',
+    page: 'volume-data.md',
   },
   'volume-slow': {
     level: 'warning',
@@ -61,7 +61,7 @@ export const VOLUME_PROBLEMS = {
       when: 'they have waited less than half of the time for a minute',
       whyNoLoss: 'The writes were only delayed',
     },
-    page: 'volume-space.md',
+    page: 'volume-speed.md',
   },
   'holder-lost': {
     level: 'error',
@@ -73,7 +73,7 @@ export const VOLUME_PROBLEMS = {
       when: 'a node holds the volume, or its claim has had no pod for a minute',
       whyNoLoss: 'The other nodes have the volume',
     },
-    page: 'runbook/QuorliteVolumeHolderLost.md',
+    page: 'start-the-application.md',
     patienceMs: 15_000,
     isOfCluster: true,
   },
@@ -101,7 +101,7 @@ export const VOLUME_PROBLEMS = {
       when: 'a day has passed, or the node restarts',
       whyNoLoss: 'The files are whole again',
     },
-    page: 'file-system.md',
+    page: 'save-the-data.md',
     follows: { here: ['files-repaired'] },
   },
 } as const;
