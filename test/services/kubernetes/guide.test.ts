@@ -1,6 +1,6 @@
 // Tier: service
 
-// Runs every command of docs/protect/kubernetes.md, with the real Helm. It empties the cluster.
+// Runs every command of the pages on the chart, with the real Helm. It empties the cluster.
 
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -10,6 +10,7 @@ import { test } from 'node:test';
 import { NAMESPACE } from '../../../src/cli/init/kubernetes/daemon-set.ts';
 import { POCKETBASE } from '../containers/images.ts';
 import { DAEMON_SET, driverReady } from './harness/driver.ts';
+import { CHART_PAGES } from './harness/guide-reader.ts';
 import {
   archived,
   bootSpare,
@@ -28,7 +29,6 @@ import {
 } from './harness/guide-story.ts';
 import { eventually, Kubernetes, MACHINES, WAIT_SECONDS } from './harness/kubernetes.ts';
 
-const PAGE = 'kubernetes.md';
 const WAIT = `kubectl wait --timeout=${WAIT_SECONDS}s`;
 
 /** Only the block for a new Kubernetes has these lines in a row. */
@@ -39,7 +39,7 @@ const SWITCH_LABEL = "echo 'protectedLabel";
 
 test("the guide's commands protect PocketBase, and keep its data through each change", async () => {
   await using kube = await Kubernetes.open();
-  const story = await openStory(kube, PAGE);
+  const story = await openStory(kube, CHART_PAGES);
   const hasRunAll = await runSteps(story, [
     install,
     runJob,
@@ -128,7 +128,8 @@ async function copy(story: GuideStory): Promise<void> {
   await archived(story, 'before-copy');
   const before = await driverContainers(story.kube);
   await using kube = await story.kube.openSecond();
-  const second = { ...(await openStory(kube, PAGE, story.image)), checks: [...story.checks] };
+  const opened = await openStory(kube, CHART_PAGES, story.image);
+  const second = { ...opened, checks: [...story.checks] };
   for (const name of ['quorlite-cluster', 'quorlite-doc', 'values.yaml'])
     fs.cpSync(join(story.guide.folder, name), join(second.guide.folder, name), { recursive: true });
   await second.guide.run(INSTALL_AGAIN);

@@ -1,11 +1,12 @@
 // Tier: service
 
-// Runs the commands of docs/protect/kubernetes-manifest.md, except those for older clusters.
+// Runs the commands of docs/reference/kubernetes-manifest.md, except those for older clusters.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { driverReady } from './harness/driver.ts';
+import { MANIFEST_PAGES } from './harness/guide-reader.ts';
 import {
   archived,
   bootSpare,
@@ -23,7 +24,7 @@ import { eventually, Kubernetes } from './harness/kubernetes.ts';
 
 test('a manifest protects PocketBase, and keeps its data through each change', async () => {
   await using kube = await Kubernetes.open();
-  const story = await openStory(kube, 'kubernetes-manifest.md');
+  const story = await openStory(kube, MANIFEST_PAGES);
   const steps = [install, renew, reinstall, loseDisks, replaceMachine, restoreArchive];
   if (!(await runSteps(story, steps))) return;
   const firstLines = story.guide.unread.map((block) => block.split('\n')[0]);

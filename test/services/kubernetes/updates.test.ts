@@ -14,7 +14,7 @@ import { NAMESPACE } from '../../../src/cli/init/kubernetes/daemon-set.ts';
 import { STORAGE_LABEL } from '../../../src/cli/init/kubernetes/pod-files.ts';
 import { EXCLUDED_LABEL, PROTECTED_LABEL } from '../../../src/volume/kubernetes/names.ts';
 import { releaseOf } from '../../releases/releases.ts';
-import { GuideReader, NEWEST_UPDATE } from './harness/guide-reader.ts';
+import { CHART_PAGES, GuideReader, MANIFEST_PAGES, NEWEST_UPDATE } from './harness/guide-reader.ts';
 import { eventually, Kubernetes } from './harness/kubernetes.ts';
 
 const KUBECTL = `kubectl -n ${NAMESPACE}`;
@@ -30,7 +30,7 @@ test('updates leave nothing behind, and no kubelet can take the secrets', async 
   await using kube = await Kubernetes.open();
   if (process.env['KUBE_DIR'] !== undefined) await kube.reset();
   const previous = await checkout(releaseOf('0.8').commit);
-  const guide = await GuideReader.open(kube, 'kubernetes-manifest.md');
+  const guide = await GuideReader.open(kube, MANIFEST_PAGES);
 
   await t.test("0.8's manifest gets no pod, and its Secret keeps removed keys", async () => {
     guide.checkout = previous;
@@ -113,7 +113,7 @@ test('updates leave nothing behind, and no kubelet can take the secrets', async 
     await assertApplied(guide, CHART_FILES);
     // The kubelet of m3 has given itself the label.
     await podsRunOn(kube, ['m1', 'm2', 'm3']);
-    await new GuideReader(kube, 'kubernetes.md').run("echo 'protectedLabel", TWO_MACHINES);
+    await new GuideReader(kube, CHART_PAGES).run("echo 'protectedLabel", TWO_MACHINES);
     await assertApplied(guide, CHART_FILES);
     await assertKeptOut(kube, guide);
   });

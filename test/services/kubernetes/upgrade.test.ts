@@ -1,6 +1,6 @@
 // Tier: service
 
-// Takes a cluster of release 0.7 through docs/protect/kubernetes-manifest.md, to the chart.
+// Takes a cluster of release 0.7 through docs/reference/kubernetes-manifest.md, to the chart.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -13,6 +13,7 @@ import { EXCLUDED_LABEL } from '../../../src/volume/kubernetes/names.ts';
 import { RELEASES } from '../../releases/releases.ts';
 import { POCKETBASE } from '../containers/images.ts';
 import { DAEMON_SET, driverReady } from './harness/driver.ts';
+import { MANIFEST_PAGES } from './harness/guide-reader.ts';
 import {
   type GuideStory,
   healthy,
@@ -45,7 +46,7 @@ const PACE = { pauseMs: 500, patienceMs: 3000 };
 
 test('a cluster of 0.7 upgrades under load, and moves to the chart with its claims', async () => {
   await using kube = await Kubernetes.open();
-  const story = await openStory(kube, 'kubernetes-manifest.md');
+  const story = await openStory(kube, MANIFEST_PAGES);
   await runSteps(story, [install, upgrade, changeAddress, move, loseDisks]);
 });
 

@@ -14,6 +14,15 @@ export const HELM: string = process.env['HELM'] ?? installed('helm', 'conda/bin/
 /** The newest folder of `init`, as a word of the reader's shell. */
 export const NEWEST_UPDATE = '"$(ls -dv quorlite-cluster/update-* | tail -1)"';
 
+/** The pages on the chart, in the order in which their blocks are searched. */
+export const CHART_PAGES: readonly string[] = [
+  'docs/guide/kubernetes.md',
+  'docs/reference/kubernetes-details.md',
+];
+
+/** The page on a manifest without Helm. */
+export const MANIFEST_PAGES: readonly string[] = ['docs/reference/kubernetes-manifest.md'];
+
 /** Runs a guide's blocks of commands, with the addresses and the namespace of the test. */
 export class GuideReader {
   /** The reader's working directory. */
@@ -26,10 +35,10 @@ export class GuideReader {
   checkout: string = ROOT;
   readonly #kube: Kubernetes;
 
-  /** `page` is a file in `docs/protect`. */
-  constructor(kube: Kubernetes, page: string) {
-    const path = `docs/protect/${page}`;
-    const { blocks } = parsePage(path, fs.readFileSync(join(ROOT, path), 'utf8'));
+  constructor(kube: Kubernetes, pages: readonly string[]) {
+    const blocks = pages.flatMap(
+      (path) => parsePage(path, fs.readFileSync(join(ROOT, path), 'utf8')).blocks,
+    );
     this.unread = blocks.filter(({ language }) => language === 'sh').map(({ code }) => code);
     this.folder = join(kube.folder, 'state', kube.namespace);
     this.archive = `/srv/archive/${kube.namespace}`;
@@ -37,8 +46,8 @@ export class GuideReader {
   }
 
   /** Makes the archive and the example's files. The nodes take `ELECTION_TIMEOUT`, if it is set. */
-  static async open(kube: Kubernetes, page: string): Promise<GuideReader> {
-    const reader = new GuideReader(kube, page);
+  static async open(kube: Kubernetes, pages: readonly string[]): Promise<GuideReader> {
+    const reader = new GuideReader(kube, pages);
     const timeout = process.env.ELECTION_TIMEOUT;
     fs.mkdirSync(reader.folder);
     if (timeout) fs.writeFileSync(`${reader.folder}/slow.toml`, `election-timeout = "${timeout}"`);

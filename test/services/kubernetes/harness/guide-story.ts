@@ -29,7 +29,7 @@ export interface GuideStory {
 /** Empties a shared cluster, and gives the machines the images. Without `image`, it builds one. */
 export async function openStory(
   kube: Kubernetes,
-  page: string,
+  pages: readonly string[],
   image?: GuideStory['image'],
 ): Promise<GuideStory> {
   if (process.env['KUBE_DIR'] === kube.folder) await kube.reset();
@@ -37,7 +37,7 @@ export async function openStory(
   const name = image?.name ?? (await buildDriverImage(file));
   await kube.control('import', file);
   await ensureImage(kube, POCKETBASE);
-  const story = { kube, guide: await GuideReader.open(kube, page), image: { name, file } };
+  const story = { kube, guide: await GuideReader.open(kube, pages), image: { name, file } };
   for (const machine of MACHINES) await tagImage(story, machine);
   return { ...story, checks: [] };
 }
