@@ -1,7 +1,7 @@
 /** Requests to the node that served the page. */
 
 /**
- * A failed request. `code` is a server error code from docs/develop/http.md, or one that the
+ * A failed request. `code` is a server error code from docs/guide/http.md, or one that the
  * console assigns itself, such as `unreachable`.
  */
 export class ApiError extends Error {

@@ -1,6 +1,6 @@
 # A web application with MariaDB, Redis and a server for downloads, on three replicated volumes.
 # shop-compose.service runs this project on one machine at a time, and restarts it. So the services
-# must have no `restart`. See docs/protect/containers.md.
+# must have no `restart`. See docs/guide/containers.md.
 services:
   web:
     image: localhost/shop:1

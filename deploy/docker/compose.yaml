@@ -1,4 +1,4 @@
-# Three nodes on one machine. See docs/production/deploy.md.
+# Three nodes on one machine. See docs/reference/deploy.md.
 name: quorlite
 
 x-environment: &environment
@@ -7,7 +7,7 @@ x-environment: &environment
   QUORLITE_JOIN: n1:4002,n2:4002,n3:4002
   QUORLITE_BOOTSTRAP_EXPECT: '3'
   QUORLITE_AUTH: /run/secrets/users
-  QUORLITE_CLUSTER_SECRET: ${QUORLITE_CLUSTER_SECRET:?set it in .env, see docs/production/deploy.md}
+  QUORLITE_CLUSTER_SECRET: ${QUORLITE_CLUSTER_SECRET:?set it in .env, see docs/reference/deploy.md}
 
 x-node: &node
   build: { context: ../.., dockerfile: deploy/docker/Dockerfile }

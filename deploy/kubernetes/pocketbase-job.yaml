@@ -1,4 +1,4 @@
-# A CronJob on the volume of pocketbase.yaml. See docs/protect/kubernetes.md.
+# A CronJob on the volume of pocketbase.yaml. See docs/guide/kubernetes.md.
 apiVersion: batch/v1
 kind: CronJob
 metadata: { name: pocketbase-usage }

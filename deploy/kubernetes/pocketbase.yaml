@@ -1,4 +1,4 @@
-# PocketBase on a replicated volume. See docs/protect/kubernetes.md.
+# PocketBase on a replicated volume. See docs/guide/kubernetes.md.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata: { name: pocketbase }

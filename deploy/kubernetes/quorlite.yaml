@@ -1,4 +1,4 @@
-# Three nodes that find each other through DNS. See docs/production/deploy.md.
+# Three nodes that find each other through DNS. See docs/reference/deploy.md.
 
 # Nodes find each other through this service. Its DNS name resolves to all pods, including those
 # that are not ready.

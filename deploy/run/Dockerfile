@@ -1,5 +1,5 @@
 # A node and its application in one image, for Compose and Kubernetes. See
-# docs/production/deploy.md.
+# docs/reference/deploy.md.
 FROM quorlite:local
 # The node mounts the volume as root. `as-app` starts the application as another user.
 USER 0:0

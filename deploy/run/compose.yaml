@@ -1,4 +1,4 @@
-# An application with three nodes on one machine. See docs/production/deploy.md.
+# An application with three nodes on one machine. See docs/reference/deploy.md.
 name: app
 
 x-environment: &environment

@@ -1,4 +1,4 @@
-# An application with three nodes, for Kubernetes 1.30 or newer. See docs/production/deploy.md.
+# An application with three nodes, for Kubernetes 1.30 or newer. See docs/reference/deploy.md.
 
 # Nodes find each other through this service. Its DNS name resolves to all pods, including those
 # that are not ready.

@@ -1,4 +1,4 @@
-// Serves the page: `npm install`, then `node serve.mjs [PORT]`. See docs/develop/replicas.md.
+// Serves the page: `npm install`, then `node serve.mjs [PORT]`. See docs/reference/replicas.md.
 
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';

@@ -70,7 +70,7 @@ const OBJECTS: Readonly<Record<string, Types>> = {
 
 const INTRODUCTION = `# Reference of \`open()\` and \`connect()\`
 
-[The library](../develop/library.md) has examples, and the type declarations
+[The library](../guide/library.md) has examples, and the type declarations
 have the details of each method.
 Times are in milliseconds. \`open()\` requires only \`directory\`, and \`connect()\` only
 \`nodes\`. A server requires \`listen\`, and its TLS \`cert\` and \`key\`. \`grpc\` has no

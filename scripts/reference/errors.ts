@@ -14,8 +14,8 @@ import { tableOf } from './markdown.ts';
 const INTRODUCTION = `# Error codes
 
 The code of an error is \`error.code\` in JavaScript, the header \`X-QUORLITE-ERROR\` in
-[HTTP](../develop/http.md#errors), and the trailer \`quorlite-error\` in
-[gRPC](../develop/grpc.md#errors).
+[HTTP](http-api.md#errors), and the trailer \`quorlite-error\` in
+[gRPC](grpc.md#errors).
 
 - The request has changed no data, unless the table names an effect. If that is \`unknown\`,
   repeat a write only with an idempotency key.

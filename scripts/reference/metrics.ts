@@ -6,7 +6,7 @@ export function metricsPage(): string {
     '# Metrics',
     '',
     'A node serves these at `GET /metrics`. ' +
-      '[Monitoring](../production/monitoring.md) says how to collect them.',
+      '[Monitoring](../guide/monitoring.md) says how to collect them.',
     '',
     '| metric | kind | what it says |',
     '| --- | --- | --- |',

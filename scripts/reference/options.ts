@@ -19,11 +19,11 @@ interface Leaf {
 
 /** These commands imitate other products, and their own pages and `--help` describe them. */
 const IMITATIONS: Readonly<Record<string, string>> = {
-  rqlited: '../develop/rqlite.md#flags',
-  rqlite: '../develop/shell.md#for-scripts-that-use-rqlites-shell',
-  marmot: '../sidecar/marmot.md',
-  resqlite: '../building-blocks/resqlite.md',
-  craq: '../building-blocks/key-value.md#the-commands-of-go-craq',
+  rqlited: 'rqlite.md#flags',
+  rqlite: 'shell.md#for-scripts-that-use-rqlites-shell',
+  marmot: 'marmot.md',
+  resqlite: 'resqlite.md',
+  craq: 'key-value.md#the-commands-of-go-craq',
 };
 
 const INTRODUCTION = `# Options
@@ -42,7 +42,7 @@ const CLIENTS = `## Client commands
 These commands connect to nodes. Their variables begin with the command's first word, as in
 \`QUORLITE_SHELL_DB\`, or for \`volume\` with both words, as in \`QUORLITE_VOLUME_LS_AT\`.
 All have the following options, which they also read from
-[shared variables](../develop/shell.md#users-and-certificates) such as \`QUORLITE_URL\`.
+[shared variables](shell.md#users-and-certificates) such as \`QUORLITE_URL\`.
 `;
 
 /** Returns the page with the options of all commands. An option is described only once. */

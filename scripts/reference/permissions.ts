@@ -13,12 +13,12 @@ type Declared = readonly [request: string, rights: Rights];
 const INTRODUCTION = `# Permissions
 
 These tables say what each request needs.
-[Security](../production/security.md#users) says how to grant it.
+[Security](../guide/users.md#add-users) says how to grant it.
 
 - \`all\` includes every other permission.
   On a database, it includes only \`query\`, \`execute\`, \`backup\` and \`load\`.
 - *The database* is the one that the request names, or \`main\`. Permissions on the cluster count.
-  So do rights on [some of its tables](../production/security.md#rights-on-tables),
+  So do rights on [some of its tables](security.md#rights-on-tables),
   unless the request needs *the whole database*.
 - For a request on *the cluster*, no right on a database counts, whichever database it names.
 - \`quorlite-volume-NAME\` and its forks have the plain files of a volume. To use or manage them,

@@ -84,6 +84,8 @@ export function problemsPage(): string {
   return [
     '# Problems',
     '',
+    '<a id="errors"></a><a id="warnings"></a>',
+    '',
     'A problem is a state that you should act on. ' +
       '[Monitoring](../guide/monitoring.md) says where problems appear.',
     'An error needs action now, and a warning can wait for working hours.',

@@ -103,7 +103,7 @@ test('a change voids the results that depend on it, and no long part besides', (
   for (const path of ['src/index.ts', 'package-lock.json'])
     assert.equal(voidedBy(path).length, parts.length);
   assert.deepEqual(voidedBy('CHANGELOG.md'), namesOf(partsOf('packages', 'version')));
-  const byPage = voidedBy('docs/protect/kubernetes.md').join();
+  const byPage = voidedBy('docs/guide/kubernetes.md').join();
   for (const name of ['services/guides', 'services/prometheus', 'kubernetes/guide'])
     assert(byPage.includes(name), name);
   assert.doesNotMatch(byPage, /power|seeds\/|long-run|services\/nats/);

@@ -1,5 +1,5 @@
 /**
- * The promise of `--durability fsync` in docs/protect/volumes.md. A failover keeps all changes
+ * The promise of `--durability fsync` in docs/guide/volumes.md. A failover keeps all changes
  * before the last sync, and a beginning of the rest, in whichever files and databases they are.
  */
 

@@ -1,5 +1,5 @@
 /**
- * The promise of docs/protect/volumes.md: after a failover, the volume is as it was after some
+ * The promise of docs/guide/volumes.md: after a failover, the volume is as it was after some
  * call, no earlier than the last commit, `fsync`, `close` of a written file or change of a name
  * that returned. It is also no earlier than the last answer that a client of the proxy has got.
  * Under the gate, only that holds. `fsync-promise.ts` says what differs with `fsync`.

@@ -70,7 +70,7 @@ function addNodes(program: Command, onExit: (code: number) => void): void {
         'To try that on one computer, use quorlite dev --volume. For production, quorlite init\n' +
         'writes the configuration. See quorlite help volumes.md.\n' +
         "Without --volume, only the databases of Node's better-sqlite3 and node:sqlite\n" +
-        'are replicated. See quorlite help run.md.\n',
+        'are replicated. See quorlite help drivers.md.\n',
       argument: null,
       rest: { name: '<command...>', about: 'the program and its arguments' },
       options: runOptions,
@@ -113,7 +113,7 @@ function addTrials(program: Command, onExit: (code: number) => void): void {
       ],
       notes:
         'With an application, the key k kills the active node, and r restarts killed nodes.\n' +
-        'Ctrl-C stops all nodes. See quorlite help dev.md.\n',
+        'Ctrl-C stops all nodes. See quorlite help try-a-failover.md.\n',
       argument: null,
       rest: { name: '[command...]', about: 'the application and its arguments' },
       options: devOptions,

@@ -59,7 +59,7 @@ export interface OpenOptions extends Partial<Defaults> {
   readonly join?: readonly Address[];
   /**
    * Finds the other nodes through a service such as DNS, etcd or Consul. An alternative to `peers`
-   * and `join`. See docs/production/discovery.md.
+   * and `join`. See docs/reference/discovery.md.
    */
   readonly discovery?: {
     readonly mode: DiscoveryMode;
@@ -80,7 +80,7 @@ export interface OpenOptions extends Partial<Defaults> {
   readonly zone?: string;
   /**
    * On how many nodes the databases that are created through this node are kept: 3 or 5. Default:
-   * 0, which means all. See docs/production/placement.md.
+   * 0, which means all. See docs/reference/placement.md.
    */
   readonly copies?: number;
   /** Time before other nodes take over the copies of an absent node. Default: 10 minutes. */
@@ -95,12 +95,12 @@ export interface OpenOptions extends Partial<Defaults> {
   readonly secretFile?: string;
   /**
    * Certificates for connections between nodes. Set them on all nodes or on none. If omitted,
-   * connections are not encrypted. See docs/production/tls.md.
+   * connections are not encrypted. See docs/reference/tls.md.
    */
   readonly tls?: TlsOptions<PeerTlsSettings>;
   /**
    * The protocol between nodes: `tcp` (default), `websocket`, `grpc`, or a function that creates a
-   * custom transport. All nodes must use the same one. See docs/building-blocks/transports.md.
+   * custom transport. All nodes must use the same one. See docs/reference/transports.md.
    */
   readonly transport?: TransportName | TransportFactory;
   /** The permanent name of this node. Default: its advertised address. */
@@ -118,7 +118,7 @@ export interface OpenOptions extends Partial<Defaults> {
 
   /**
    * Serves the database over gRPC, with or without `http`. Settings other than the addresses
-   * default to those of `http`. See docs/develop/grpc.md.
+   * default to those of `http`. See docs/reference/grpc.md.
    */
   readonly grpc?: {
     readonly listen: Address;
@@ -127,19 +127,19 @@ export interface OpenOptions extends Partial<Defaults> {
 
   /**
    * Path of a file, in rqlite's format, that lists the users who may connect over HTTP and gRPC.
-   * See docs/production/security.md.
+   * See docs/reference/security.md.
    */
   readonly auth?: string;
 
   /**
    * Path of a file with the Ed25519 keys of signed tokens. With it, all clients over HTTP and gRPC
-   * must log in. See docs/production/security.md.
+   * must log in. See docs/reference/security.md.
    */
   readonly jwtKey?: string;
 
   /**
    * Path or file URL of a JavaScript module that exports user-defined SQL functions. Use the same
-   * module on all nodes. See docs/develop/functions.md.
+   * module on all nodes. See docs/reference/functions.md.
    */
   readonly functions?: string | URL;
   /**

@@ -9,9 +9,11 @@ import { RECIPES, runPage, VOLUME_PAGES } from './run.ts';
 
 /** The pages of each file. A page belongs to the first file that matches it. */
 export const SUBJECTS: Readonly<Record<string, RegExp>> = {
-  develop: /^docs\/develop\//,
-  recovery: /^docs\/production\/(?:archive|backups|clones|recovery|two-machines)\.md/,
-  production: /^docs\/production\//,
+  develop: pagesNamed(`library library-details http migrations tenants changes undo-in-sql databases
+    functions grpc import loading rqlite shell vectors`),
+  recovery: pagesNamed('archive backups clones recovery two-machines'),
+  production: pagesNamed(`production users deploy deploy-a-version machines members monitoring
+    placement security tls upgrading`),
   others: /./,
 };
 
@@ -31,4 +33,8 @@ export function testExamples(file: string): void {
 
 function subjectOf(path: string): string | undefined {
   return Object.keys(SUBJECTS).find((subject) => SUBJECTS[subject].test(path));
+}
+
+function pagesNamed(names: string): RegExp {
+  return new RegExp(`/(?:${names.split(/\s+/).join('|')})\\.md$`);
 }

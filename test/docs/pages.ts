@@ -11,7 +11,7 @@ import { ROOT } from '../../scripts/root.ts';
 
 /** A fenced code block. */
 export interface Block {
-  /** File and line, such as `docs/develop/http.md:12`. */
+  /** File and line, such as `docs/guide/http.md:12`. */
   readonly place: string;
   readonly language: string;
   readonly kind: 'sh' | 'js' | 'file' | 'output' | 'marked' | 'untested';

@@ -27,15 +27,15 @@ const TABLE = `CREATE TABLE city (id INTEGER PRIMARY KEY, name TEXT UNIQUE);
   INSERT INTO city (name) VALUES ('Oslo'), ('Bergen')`;
 
 /** This page needs other people's packages, so test/compat runs it. */
-export const RECIPES = 'docs/develop/recipes.md';
+export const RECIPES = 'docs/reference/recipes.md';
 
 /** These pages need a mount, so volumes.test.ts runs them, in this order and on one node. */
 export const VOLUME_PAGES: readonly string[] = [
-  'docs/protect/volumes.md',
-  'docs/protect/volume-space.md',
-  'docs/protect/volume-restore.md',
-  'docs/protect/volume-moves.md',
-  'docs/protect/attached-volumes.md',
+  'docs/guide/volumes.md',
+  'docs/guide/volume-speed.md',
+  'docs/guide/undo-on-a-volume.md',
+  'docs/reference/volume-data.md',
+  'docs/guide/attached-volumes.md',
 ];
 
 /**

@@ -1,8 +1,8 @@
 /**
  * What a request must return, according to `node:sqlite`. Each request gets a new connection,
  * unless it continues a transaction, so no cache of the reference can be outdated. The few rules in
- * which quorlite differs on purpose are those of docs/develop/sql.md and
- * docs/develop/transactions.md.
+ * which quorlite differs on purpose are those of docs/reference/sql.md and
+ * docs/reference/transactions.md.
  */
 
 import { DatabaseSync } from 'node:sqlite';

@@ -24,8 +24,8 @@ const DESKTOP_PX = 1400;
 const PHONE_PX = 375;
 
 const QUESTIONS = [
-  ['undo a mistake', 'docs/protect/volume-restore.html#undo-a-mistake-on-a-volume'],
-  ['replace a machine', 'docs/production/machines.html#replace-a-machine'],
+  ['undo a mistake', 'docs/guide/undo-on-a-volume.html#undo-a-mistake-on-a-volume'],
+  ['replace a machine', 'docs/guide/machines.html#replace-a-machine'],
 ] as const;
 
 assert(CHROMIUM !== undefined, 'This test needs Chromium: apt-get install chromium');
@@ -74,12 +74,12 @@ test('a page that has moved forwards, and the search leaves it out', async (t) =
     ['#change-the-cluster-secret', '#change-the-cluster-secret'],
   ]) {
     await page.goto(`${home}docs/rotation.html${from}`, { waitUntil: 'commit' });
-    await page.waitForURL(`${home}docs/production/tls.html${to}`, { waitUntil: 'networkidle' });
+    await page.waitForURL(`${home}docs/guide/users.html${to}`, { waitUntil: 'networkidle' });
   }
 });
 
 test('a link that leaves docs/ shows the folder or the file', async (t) => {
-  const page = await visit(t, 'docs/production/deploy.html', DESKTOP_PX);
+  const page = await visit(t, 'docs/reference/deploy.html', DESKTOP_PX);
   await page.getByRole('link', { name: 'deploy/', exact: true }).click();
   await page.getByRole('link', { name: 'prometheus/alerts.yaml' }).click();
   await page.getByRole('heading', { name: 'deploy/prometheus/alerts.yaml' }).waitFor();

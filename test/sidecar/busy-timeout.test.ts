@@ -29,7 +29,7 @@ test('the application writes while the backlog of a running sidecar is applied',
 });
 
 // Triggers cannot see commits, so a sidecar keeps transactions whole only by sending all that it
-// has missed as one. The limit is in docs/sidecar/sidecar.md, "What the application needs".
+// has missed as one. The limit is in docs/reference/sidecar.md, "What the application needs".
 test('expected failure: the backlog of a stopped sidecar outlasts the busy timeout', async (t) => {
   assert.match(await catchUp(t, 'stopped', 1), /\nsqlite3.OperationalError: database is locked\n$/);
 });

@@ -52,7 +52,7 @@ test('if the clock was set back, the minute begins at the restart', async () => 
 });
 
 // Leaving keys free takes a commit, which a sidecar that writes alone avoids. The limit is in
-// docs/sidecar/sidecar-all-write.md, "Generated keys", and in sim/sidecar/generated-keys.ts.
+// docs/reference/sidecar-all-write.md, "Generated keys", and in sim/sidecar/generated-keys.ts.
 test('expected failure: keys collide after a minute without a received row', async () => {
   assert.deepEqual(await rebuildAfterRestart({ skippedMs: 60_000 }), ONE_SAVED);
   assert.deepEqual(await rebuildAfterRestart({ skippedMs: 30_000 }, 30_000), ONE_SAVED);

@@ -120,7 +120,7 @@ test('dev starts no node for an application that cannot run, and says why', asyn
 });
 
 function tutorialCommand(): string {
-  const tutorial = readPages().find(({ path }) => path === 'docs/start/getting-started.md');
+  const tutorial = readPages().find(({ path }) => path === 'docs/guide/getting-started.md');
   const block = tutorial?.blocks.find(({ code }) => code.startsWith('quorlite dev --volume'));
   return must(block, () => 'The tutorial starts no application').code.trim();
 }

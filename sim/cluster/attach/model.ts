@@ -1,5 +1,5 @@
 /**
- * The promise of docs/protect/attached-volumes.md, for `quorlite run` too:
+ * The promise of docs/guide/attached-volumes.md, for `quorlite run` too:
  *
  * - Each holder finds all that earlier ones were promised, and those are promised nothing more.
  * - No two holders have one tenure, and a later request gets a later tenure.

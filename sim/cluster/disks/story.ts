@@ -1,5 +1,5 @@
 /**
- * The story of a sick disk, as docs/production/slow-disks.md promises it. One disk hangs or crawls,
+ * The story of a sick disk, as docs/reference/health.md promises it. One disk hangs or crawls,
  * or all do, or a machine only stalls. Afterwards a node joins whose copies are held up.
  */
 

@@ -1,5 +1,5 @@
 /**
- * The promises of docs/protect/attached-volumes.md:
+ * The promises of docs/guide/attached-volumes.md:
  *
  * - A volume that can be mounted has all the files that it was created with.
  * - A fork is one moment of its origin, no earlier than what was promised before the request.

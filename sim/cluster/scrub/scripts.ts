@@ -1,4 +1,4 @@
-/** The scripts that each aim at one promise of docs/production/redundancy.md. */
+/** The scripts that each aim at one promise of docs/reference/health.md. */
 
 import { must } from '../../../src/base/pure/assert.ts';
 import { messageOf } from '../../../src/base/pure/errors.ts';

@@ -2,7 +2,7 @@
  * A volume has a busy database, a quiet one and a plain file. The archive's store takes no uploads
  * for a while, and the busy database outruns the history, so only that one gets a gap.
  *
- * The promises of docs/protect/volume-restore.md: the archive gives the latest complete moment up
+ * The promises of docs/guide/undo-on-a-volume.md: the archive gives the latest complete moment up
  * to the time, and says if that is earlier. The history gives the moment itself, or refuses. A path
  * needs only its own data.
  */

@@ -1,5 +1,5 @@
 /**
- * The promise of docs/protect/volume-restore.md: a volume "at a time" is as it was after some call,
+ * The promise of docs/guide/undo-on-a-volume.md: a volume "at a time" is as it was after some call,
  * no earlier than the last one that had returned by then. An undo gives what a failover would have.
  */
 

@@ -1,5 +1,5 @@
 /**
- * The promises of docs/protect/proxy.md. Every node reaches the application. A client gets a
+ * The promises of docs/guide/proxy.md. Every node reaches the application. A client gets a
  * beginning of what that has sent, and an end only if it has sent one. After a failover, the volume
  * is no older than any answer that a client has got.
  */

@@ -1,4 +1,4 @@
-/** Where databases are, as clients see it. See docs/production/placement.md. */
+/** Where databases are, as clients see it. See docs/reference/placement.md. */
 
 /** A node, and how many of the databases with the setting `copies` it has. */
 export interface NodePlacement {

@@ -83,7 +83,7 @@ export async function begin({
       return new Upgrade({ path, plan, logger, isAlone: isAlone(plan.config, nodeId) });
     }
     const text = `quorlite recover ran before the upgrade was complete. The data is in ${KEPT}`;
-    throw new QuorliteError('wrong-cluster', `${text}; see quorlite help upgrading-early.md`);
+    throw new QuorliteError('wrong-cluster', `${text}; see quorlite help upgrade-notes.md`);
   } catch (cause) {
     const { code, message } = QuorliteError.from(cause, 'corrupt');
     throw new QuorliteError(code, `Cannot upgrade ${path} from release 0.1: ${message}`, { cause });

@@ -1,6 +1,6 @@
 /**
  * `quorlite/craq`: a versioned key-value store with chain replication. See
- * docs/building-blocks/key-value.md.
+ * docs/reference/key-value.md.
  */
 
 export { type ErrorCode, QuorliteError } from '../../base/pure/errors.ts';

@@ -52,7 +52,7 @@ export interface Objects {
 
 /**
  * A key-value store of versioned objects. Each write is one request, takes effect at most once, and
- * increases the version of its key by one. See docs/building-blocks/key-value.md.
+ * increases the version of its key by one. See docs/reference/key-value.md.
  */
 export class KeyValue {
   readonly #objects: Objects;

@@ -57,7 +57,7 @@ test('StatementMachine stays deterministic after local queries and after a resto
   }
 });
 
-test('the example has fewer than 150 lines, as docs/building-blocks/raft.md says', () => {
+test('the example has fewer than 150 lines, as docs/reference/raft.md says', () => {
   const text = readFileSync(new URL('statement-machine.ts', import.meta.url), 'utf8');
   assert(text.split('\n').length < 150);
 });

@@ -11,7 +11,7 @@ import type { Tracked } from './schema/tracked.ts';
 /** The reason in `local` that is a problem. The others are by design, or follow from a stop. */
 export const NO_KEY = 'the table has no primary key. Re-create it with a primary key';
 
-/** The section `sidecar` of `/status`; docs/sidecar/sidecar-operations.md explains the fields. */
+/** The section `sidecar` of `/status`; docs/reference/sidecar.md explains the fields. */
 export interface SidecarStatus {
   readonly state: 'starting' | 'repairing' | 'copying' | 'scanning' | 'replicating';
   /** `peer` if all nodes write. */

@@ -23,7 +23,7 @@ export type ChainRefusal = 'not-leader' | 'transferring' | 'overloaded' | 'short
 
 /**
  * Implements chain replication with apportioned queries (CRAQ) on one node; see
- * docs/building-blocks/craq.md.
+ * docs/reference/craq.md.
  *
  * Like `Raft`, this class does no I/O itself, but tells its caller what to store and send. The same
  * calling code works with both classes. The first node of the chain (the head) corresponds to the

@@ -1,6 +1,6 @@
 /**
  * `quorlite/transport`: the API for custom transports between nodes. See
- * docs/building-blocks/transports.md.
+ * docs/reference/transports.md.
  */
 
 export { channelOf } from './codec.ts';

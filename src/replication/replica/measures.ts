@@ -2,7 +2,7 @@ import { Histogram } from '../../base/pure/histogram.ts';
 
 /**
  * The node's counters since startup. They are kept per node and not per database, so no counts are
- * lost when an idle database is closed. docs/production/monitoring.md lists the metrics that export
+ * lost when an idle database is closed. docs/guide/monitoring.md lists the metrics that export
  * them.
  */
 export class Measures {

@@ -1,6 +1,6 @@
 /**
  * `quorlite/raft` lets other programs use quorlite's Raft implementation. See
- * docs/building-blocks/raft.md.
+ * docs/reference/raft.md.
  */
 
 // The high-level API: `RaftNode`, which replicates a state machine that the program supplies.

@@ -55,7 +55,7 @@ interface Joined {
 
 type Attempt = (joined: Joined, timeoutMs: number, answer: Answer) => void;
 
-/** One node of a cluster that replicates a `StateMachine`. See docs/building-blocks/raft.md. */
+/** One node of a cluster that replicates a `StateMachine`. See docs/reference/raft.md. */
 export class RaftNode implements AsyncDisposable {
   readonly #stopped = Promise.withResolvers<Error | null>();
   #opened: OpenedNode | null = null;

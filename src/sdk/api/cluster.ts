@@ -60,14 +60,14 @@ export interface Cluster {
   transferLeadership(to?: string): Promise<void>;
   /**
    * Reports where the complete copies of each database and volume are, and which losses of nodes
-   * they would not survive. It needs no majority. See docs/production/redundancy.md.
+   * they would not survive. It needs no majority. See docs/reference/health.md.
    *
    * @example
    * const { state, groups } = await db.cluster.redundancy();
    */
   redundancy(options?: RedundancyOptions): Promise<RedundancyReport>;
   /**
-   * Reports where the databases with `copies` are. See docs/production/placement.md.
+   * Reports where the databases with `copies` are. See docs/reference/placement.md.
    *
    * @example
    * const { remaining, problems } = await db.cluster.placement();

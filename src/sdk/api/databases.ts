@@ -195,7 +195,7 @@ export interface Databases {
 
   /**
    * Returns a signed token that opens this database, and no later one of its name. The nodes need
-   * a private key in `jwtKey`. See docs/production/security.md.
+   * a private key in `jwtKey`. See docs/reference/security.md.
    *
    * @throws {QuorliteError} `unknown-database`; `invalid-request` if the node has no private key
    *
@@ -206,7 +206,7 @@ export interface Databases {
 
   /**
    * Applies the SQL files of `folder` to many databases, as `Quorlite.migrate` does to one. It
-   * tries one database first, and then a few at a time. See docs/develop/migrations.md.
+   * tries one database first, and then a few at a time. See docs/guide/migrations.md.
    *
    * @throws {QuorliteError} if no database matches, the first one fails, or the cluster is lost.
    *   Other failures are in the result

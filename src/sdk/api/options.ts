@@ -54,7 +54,7 @@ export interface Defaults {
   readonly timeoutMs: number;
   /** With `number`, the default, only integers from 2^53 on are returned as bigints. */
   readonly integers: Integers;
-  /** The read consistency level. Default `weak`. See docs/start/consistency.md. */
+  /** The read consistency level. Default `weak`. See docs/reference/consistency.md. */
   readonly level: ReadLevel;
 }
 

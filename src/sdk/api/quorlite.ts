@@ -222,7 +222,7 @@ export class Quorlite extends Queries implements AsyncDisposable {
   /**
    * Applies the SQL files of `folder` that the database has not seen, in the order of their names.
    * Each file is applied atomically and once, also if several processes call this at the same time.
-   * Resolves with the names of those that this call applied. See docs/develop/migrations.md.
+   * Resolves with the names of those that this call applied. See docs/guide/migrations.md.
    *
    * @throws {StatementError} if a file fails; the files before it stay applied
    * @throws {QuorliteError} `invalid-request` if a file is unusable, or an applied one has changed

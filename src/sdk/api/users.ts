@@ -30,7 +30,7 @@ export interface UserFields {
 /**
  * Manages the users of the cluster. Once a user exists, network clients must authenticate; programs
  * that embed the database need not. The user `*` stands for all clients, including anonymous ones.
- * See docs/production/security.md.
+ * See docs/reference/security.md.
  */
 export interface Users {
   /**

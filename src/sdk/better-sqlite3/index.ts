@@ -1,4 +1,4 @@
-/** `quorlite/better-sqlite3`: the interface of `better-sqlite3`. See docs/drivers/drivers.md. */
+/** `quorlite/better-sqlite3`: the interface of `better-sqlite3`. See docs/reference/drivers.md. */
 
 import { Constructor } from './database.ts';
 import { SqliteError as ErrorConstructor } from './errors.ts';

@@ -1,4 +1,4 @@
-/** `quorlite/node-sqlite`: the interface of `node:sqlite`. See docs/drivers/drivers.md. */
+/** `quorlite/node-sqlite`: the interface of `node:sqlite`. See docs/reference/drivers.md. */
 
 import { backup as backUp } from './backup.ts';
 import { constants } from './constants.ts';

@@ -1,4 +1,4 @@
-/** Builds requests of libSQL's Hrana protocol, with the extensions in docs/develop/hrana.md. */
+/** Builds requests of libSQL's Hrana protocol, with the extensions in docs/reference/clients.md. */
 
 import type { Value } from '../../base/pure/value.ts';
 import type { Condition, Statement } from '../../sqlite/request/command.ts';

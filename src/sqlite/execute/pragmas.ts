@@ -1,7 +1,7 @@
 /**
  * How each PRAGMA is handled. Clients share connections, and quorlite manages storage, so many
  * PRAGMAs have no effect. They still succeed, because applications send them on every connect.
- * Names follow https://www.sqlite.org/pragma.html; docs/develop/sql.md documents each for users.
+ * Names follow https://www.sqlite.org/pragma.html; docs/reference/sql.md documents each for users.
  */
 
 import { SWITCHES } from '../request/session-state.ts';

@@ -61,7 +61,7 @@ export const DEFER_KEYS = 'defer_foreign_keys';
 /** The state of one client's session. */
 export interface SessionState {
   /**
-   * Whether the session stands in for a connection of libSQL. docs/develop/sql.md says what
+   * Whether the session stands in for a connection of libSQL. docs/reference/sql.md says what
    * differs.
    */
   readonly isLibsql: boolean;

@@ -1,6 +1,6 @@
 // Tier: service
 
-// Follows docs/production/upgrading.md, and "Upgrade quorlite" in docs/protect/containers.md. The
+// Follows docs/guide/upgrading.md, and "Upgrade quorlite" in docs/guide/containers.md. The
 // shop runs under the unit for Compose. PocketBase is a single container, which Docker restarts.
 
 import assert from 'node:assert/strict';

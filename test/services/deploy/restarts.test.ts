@@ -1,7 +1,7 @@
 // Tier: service
 // Alone: with the default timeouts, no write may fail during the restarts.
 
-// What docs/production/systemd.md promises, with the shipped units. It needs `npm run build`.
+// What docs/reference/systemd.md promises, with the shipped units. It needs `npm run build`.
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';

@@ -92,7 +92,7 @@ isolatedTest({
   },
 });
 
-// "Small machines" in docs/production/memory.md states this limit.
+// "Small machines" in docs/reference/sizing.md states this limit.
 isolatedTest({
   ...ISOLATION,
   name: "expected failure: a VACUUM with PocketBase's own settings needs more than 512 MB",

@@ -169,7 +169,7 @@ export class MetadataCompaction {
     if (usedBytes > bytesMax)
       return (
         `its names and small files take ${Math.ceil(usedBytes / PIECE_BYTES)} MiB, and the limit ` +
-        `is ${Math.floor(bytesMax / PIECE_BYTES)} MiB. See: quorlite help volume-space.md`
+        `is ${Math.floor(bytesMax / PIECE_BYTES)} MiB. See: quorlite help disk-space.md`
       );
     return this.#parts.account.room.rewrites < PAGE_COPIES * usedBytes ? NO_ROOM : null;
   }
