@@ -26,7 +26,8 @@ import {
 } from './options.ts';
 import { recoverOptions } from './recover/options.ts';
 import { runOptions } from './run-command/options.ts';
-import { COMMON_NODE_OPTIONS, serveOptions } from './serve/options.ts';
+import { COMMON_NODE_OPTIONS } from './serve/common-options.ts';
+import { serveOptions } from './serve/options.ts';
 import { addMarmotCommand, addSidecarCommands } from './sidecar/commands.ts';
 import { addUserCommands } from './user/commands.ts';
 import { addVolumeCommands } from './volume/commands.ts';

@@ -8,6 +8,7 @@ import { get } from 'node:http';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
+import { FORWARDS } from '../../scripts/moved-pages.ts';
 import { silentLogger } from '../../src/base/pure/logger.ts';
 import { PROBLEMS } from '../../src/base/pure/problems/table.ts';
 import { listPages } from '../../src/cli/help/manual.ts';
@@ -115,6 +116,8 @@ test('each alert links to its own section of the runbook, which lists its severi
     const [name = ''] = rule.split('\n');
     const [, page = '', anchor] = /runbook: docs\/runbook\/(.*)#(.*)/.exec(rule) ?? [];
     assert.equal(anchor, name.toLowerCase());
+    // `quorlite help ALERT` finds the section through this line of scripts/moved-pages.txt.
+    assert.equal(FORWARDS.get(`docs/runbook/${name}.md`), `${page}#${anchor}`);
     const link = `[${name}](${page}#${anchor})`;
     const [, , critical, warning] = index.find((row) => row.includes(link))?.split('|') ?? [];
     const severity = /severity: .*/.exec(rule)?.[0] ?? assert.fail(name);

@@ -1,4 +1,5 @@
-// The installed package on the platforms of docs/reference/limits.md. TEST_RELEASE=0.6 tests a release.
+// The installed package on the platforms of docs/reference/limits.md.
+// TEST_RELEASE=0.6 tests a release.
 
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';

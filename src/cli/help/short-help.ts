@@ -15,7 +15,8 @@ export interface HelpNotes {
  * others. No option is marked as hidden, so completion and the man page still find all of them.
  */
 export function shortenHelp(command: Command, notes: HelpNotes): void {
-  const hint = `\nTo see all ${command.options.length} options and their variables, use --help-all.`;
+  const count = command.options.length;
+  const hint = `\nTo see all ${count} options and their variables, use --help-all.`;
   let showsAll = false;
   command.option('--help-all', 'show the help with all options');
   command.on('option:help-all', () => {

@@ -494,14 +494,3 @@ export const serveOptions: OptionTable<ServeOptions> = {
     default: '0',
   }),
 };
-
-/** The options that the short help of each kind of node lists. */
-export const COMMON_NODE_OPTIONS = [
-  'data',
-  'peer',
-  'join',
-  'bootstrapExpect',
-  'clusterSecretFile',
-  'archive',
-  'config',
-] as const;

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 
 import { addCommand, addGoCommand } from '../command.ts';
-import { COMMON_NODE_OPTIONS } from '../serve/options.ts';
+import { COMMON_NODE_OPTIONS } from '../serve/common-options.ts';
 import { conflictOptions, resumeOptions, sidecarOptions } from './options.ts';
 
 const SIDECAR_NOTES =

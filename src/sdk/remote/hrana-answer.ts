@@ -1,4 +1,4 @@
-/** Parses responses of libSQL's Hrana protocol, with the extensions in docs/reference/clients.md. */
+/** Parses answers of libSQL's Hrana protocol, with the extensions in docs/reference/clients.md. */
 
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { SqlPlace } from '../../base/pure/sql-place.ts';
