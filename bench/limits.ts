@@ -1,4 +1,4 @@
-// node bench/limits.ts [PART…]: the sizes that docs/reference/limits.md calls tested, on three
+// node bench/limits.ts [PART…]: the sizes that docs/reference/platforms.md calls tested, on three
 // nodes of the built package. Each part checks its result through a kill of the leader, and throws
 // if it is wrong. The parts are users, tables, streams, sinks and size. The last takes
 // --megabytes N, and needs four times that on the disk.

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 
 import { apiPage } from './reference/api.ts';
 import { errorsPage } from './reference/errors.ts';
+import { limitsPage } from './reference/limits.ts';
 import { metricsPage } from './reference/metrics.ts';
 import { optionsPage } from './reference/options.ts';
 import { permissionsPage } from './reference/permissions.ts';
@@ -23,6 +24,7 @@ const pages = {
   metrics: metricsPage(),
   permissions: permissionsPage(),
   problems: problemsPage(),
+  limits: limitsPage(),
 };
 for (const [name, page] of Object.entries(pages)) {
   const [path, text] = [join(ROOT, `docs/reference/${name}.md`), NOTE + page];

@@ -1,4 +1,4 @@
-// The installed package on the platforms of docs/reference/limits.md.
+// The installed package on the platforms of docs/reference/platforms.md.
 // TEST_RELEASE=0.6 tests a release.
 
 import assert from 'node:assert/strict';

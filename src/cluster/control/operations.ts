@@ -25,7 +25,7 @@ import { siteOfCopy } from './sites.ts';
 import { aborted, type Content, stage } from './staging.ts';
 
 /** Every node holds the name and the term of each database in memory, and writes all terms. */
-const DATABASES_MAX = 100_000;
+export const DATABASES_MAX = 100_000;
 
 /** A request for an operation. */
 export interface Request extends Omit<Beginning, 'token' | 'copy'> {

@@ -26,7 +26,7 @@ import type { FileJob, FileWork } from './file-job.ts';
 import { partsOf } from './script-parts.ts';
 
 /** A dump is larger than its database, above all because it has blobs in hexadecimal. */
-const SCRIPT_BYTES_MAX = 4 * DATABASE_BYTES_MAX;
+export const SCRIPT_BYTES_MAX: number = 4 * DATABASE_BYTES_MAX;
 
 /** The free disk space is measured once for this many bytes. */
 const UNCHECKED_BYTES = 1_048_576;

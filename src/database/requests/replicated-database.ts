@@ -72,7 +72,7 @@ const NO_WORK: Work = { ...ROLLBACK, statements: [] };
  * This many bytes of each request are exempt from the limit on pending bytes, so that small
  * requests such as COMMIT and ROLLBACK are always accepted.
  */
-const UNCOUNTED_BYTES = 65_536;
+export const UNCOUNTED_BYTES = 65_536;
 
 /** The fields of a peer's handshake that the database uses. */
 export interface PeerView {

@@ -53,14 +53,16 @@ const START_MS = 300_000;
 const WAITING_MAX = 1024;
 
 /** A stream or a backup has its thread until its client has read all, which can take hours. */
-const STREAMS_MAX = 8;
-const STREAM_WAIT_MS = 30_000;
+export const STREAMS_MAX = 8;
+
+/** The longest time that a stream or a backup waits for a thread. */
+export const STREAM_WAIT_MS = 30_000;
 
 /** After a job has waited this long, a stream of another database may have to give way. */
 const RECLAIM_MS = 5000;
 
 /** The number of files on which a node works at a time. */
-const FILES_MAX = 4;
+export const FILES_MAX = 4;
 
 /** The number of databases to which a thread keeps connections. */
 const OPEN_MAX = 4;

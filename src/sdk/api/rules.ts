@@ -11,7 +11,7 @@ import { warnOnce } from '../../base/system/warn-once.ts';
 export type Rule = (value: unknown, caller: string, name: string) => unknown;
 
 /** The longest time limit: 24 days. Node fires a timer of 25 days at once. */
-const DURATION_MS_MAX = 24 * 86_400_000;
+export const DURATION_MS_MAX: number = 24 * 86_400_000;
 
 /** No settings are nested this deeply, but a cycle is. */
 const FIELDS_DEPTH_MAX = 16;

@@ -5,7 +5,7 @@ import { type Admitted, bodyOf, type Handler, type Routes } from '../http/exchan
 import type { Answers } from '../http/response.ts';
 
 /** Maximum body size. It is enough for a user with rights on a thousand tables. */
-const USER_BYTES_MAX = 65_536;
+export const USER_BYTES_MAX = 65_536;
 
 const POSSIBLE = 'use PUT, POST or DELETE /users/NAME, or POST or DELETE /users/NAME/tokens/TOKEN';
 

@@ -35,7 +35,7 @@ const SCALARS: Record<Scalar, readonly [wire: number, read: (reader: ByteReader)
 };
 
 /** Bounds the time and memory of decoding. An argument takes two fields. */
-const FIELDS_MAX = 1_000_000;
+export const FIELDS_MAX = 1_000_000;
 
 /** A condition takes up to two levels, and a few messages enclose it. */
 const DEPTH_MAX = 2 * CONDITION_DEPTH_MAX + 10;

@@ -4,7 +4,7 @@ import { QuorliteError } from '../../base/pure/errors.ts';
  * Default size limit of a JSON body, because a large one could be slow to parse. It has room for
  * the longest patterns of a volume or of a sink.
  */
-const BYTES_MAX = 256 * 1024;
+export const BYTES_MAX: number = 256 * 1024;
 
 /** The limit of a body that holds only a node's id. */
 const ID_BYTES_MAX = 4096;

@@ -4,21 +4,22 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import { memoryShare } from '../../base/system/memory.ts';
 
 /** Any JSON up to this length parses in milliseconds, so it is not checked. */
-const UNCHECKED_LENGTH_MAX = 65_536;
+export const UNCHECKED_LENGTH_MAX = 65_536;
 
 /**
  * Maximum number of arrays and objects in a request. Each takes about as long to parse as a hundred
  * characters of other JSON.
  */
-const CONTAINERS_MAX = 400_000;
+export const CONTAINERS_MAX = 400_000;
 
-const STRINGS_MAX = 2_000_000;
+/** Maximum number of strings in a request, including object keys. */
+export const STRINGS_MAX = 2_000_000;
 
 /** Maximum number of distinct object keys in a request. V8 spends a few microseconds on each. */
-const NAMES_MAX = 100_000;
+export const NAMES_MAX = 100_000;
 
 /** Maximum length of an object key. V8 takes quadratic time to parse many very long keys. */
-const NAME_LENGTH_MAX = 1_000;
+export const NAME_LENGTH_MAX = 1_000;
 
 /**
  * Rejects JSON that would take seconds, or too much memory, to parse. Long strings are allowed.

@@ -12,10 +12,10 @@ import { endOfString } from './json-text.ts';
 const MARK = `\x7f${randomBytes(6).toString('base64')}`;
 
 /** The most numbers that `markNumbers` converts in one request. A million take about a second. */
-const NUMBERS_MAX = 1_000_000;
+export const NUMBERS_MAX = 1_000_000;
 
 /** Maximum digits per number. Converting an integer of a million digits takes one second. */
-const DIGITS_MAX = 1000;
+export const DIGITS_MAX = 1000;
 
 /**
  * Matches numbers with a fraction, an exponent, or enough digits to lose precision. The match

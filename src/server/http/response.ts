@@ -20,7 +20,7 @@ export const API_VERSION = 'v10.2.7';
 const ONE_WRITE_BYTES_MAX = 16_384;
 
 /** JSON responses above this size are not indented, because indenting is slow and bloats them. */
-const PRETTY_BYTES_MAX = 1_048_576;
+export const PRETTY_BYTES_MAX = 1_048_576;
 
 /** The values of the response headers. */
 export interface HeadFields {

@@ -6,7 +6,7 @@ import { checkJson, endOfString } from '../http/json-text.ts';
 import { markNumbers, sourceOf } from '../http/number-marks.ts';
 
 /** Maximum total number of parameters in one request. */
-const VALUES_MAX = 2_000_000;
+export const VALUES_MAX = 2_000_000;
 
 const INT64_MIN = -(2n ** 63n);
 const INT64_MAX = 2n ** 63n - 1n;

@@ -9,8 +9,10 @@ import { FILE_HEADER_BYTES, type FileHeader, isDatabase, readFileHeader } from '
 const HEAD_BYTES = 512;
 
 /** No gzip file grows more than this. A zstd file that does is refused, unless it stays small. */
-const GROWTH_MAX = 1100;
-const FREE_GROWTH_BYTES = 268_435_456;
+export const GROWTH_MAX = 1100;
+
+/** A compressed file may unpack to this many bytes more than `GROWTH_MAX` allows. */
+export const FREE_GROWTH_BYTES = 268_435_456;
 
 /** An uncompressed SQLite database, or an SQL script that is not in UTF-16. */
 export type Content =

@@ -27,7 +27,7 @@ export type HandoffCourse =
 export const STALLED_MS = 30_000;
 
 /** The list of files is in memory. So many hold at least 100 GB. */
-const FILES_MAX = 200_000;
+export const FILES_MAX = 200_000;
 
 /** A slowed writer would need this long to fill the room that is left. */
 const HORIZON_MS = 30_000;
