@@ -1,5 +1,5 @@
 # Three applications for `docker stack deploy`, each on its own replicated volume. Put in your own
-# images. See docs/guide/containers.md.
+# images. See docs/reference/container-details.md.
 version: '3.8'
 
 # A volume is on one machine at a time, so the old task must end before the new one starts.
