@@ -97,7 +97,7 @@ async function undoDeletion({ kube, guide }: GuideStory): Promise<void> {
 async function upgrade({ kube, guide, image }: GuideStory): Promise<void> {
   assert.doesNotMatch(await resolverOf(kube), /cluster\.local/);
   await guide.sh("echo 'dnsPolicy: ClusterFirstWithHostNet' >> values.yaml");
-  await guide.run('helm upgrade', { 'example.com/quorlite:NEW': image.name });
+  await guide.run("echo 'image", { 'example.com/quorlite:NEW': image.name });
   assert.ok((await kube.kubectl('get', ...DAEMON_SET, '-o', 'wide')).includes(image.name));
   assert.match(await resolverOf(kube), /cluster\.local/);
 }
