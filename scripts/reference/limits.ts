@@ -53,7 +53,7 @@ The values are those of a node with at least ${size(MEMORY_BYTES)} of memory. Wi
 - [transactions](transactions.md),
   [live queries](change-streams.md#live-queries) and
   [imports](import.md#limits)
-- [Hrana](clients.md#limits-of-hrana),
+- [Hrana](clients.md#differences-from-libsql),
   [gRPC](grpc.md#limits),
   [the drivers](drivers.md#limits) and
   [the sidecar](sidecar.md#limits)
