@@ -26,6 +26,9 @@ const PHONE_PX = 375;
 const QUESTIONS = [
   ['undo a mistake', 'docs/guide/undo-on-a-volume.html#undo-a-mistake-on-a-volume'],
   ['replace a machine', 'docs/guide/machines.html#replace-a-machine'],
+  ['disk full', 'docs/guide/disk-full.html#disk-full-get-writes-going-again'],
+  ['database is locked', 'docs/guide/troubleshooting.html#database-is-locked'],
+  ['restore', 'docs/production/archive.html#restore-a-cluster'],
 ] as const;
 
 assert(CHROMIUM !== undefined, 'This test needs Chromium: apt-get install chromium');
