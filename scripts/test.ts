@@ -43,8 +43,8 @@ const FLAGS = {
   services: ['--test-timeout=3600000'],
 } as const;
 
-/** The time limit of a job. One of low priority may last as long as all of CI on a slow machine. */
-const JOB_MINUTES_MAX = 80;
+/** The time limit of a job. One of low priority can last as long as `--all` on a slow machine. */
+const JOB_MINUTES_MAX = 140;
 
 // Without this cache, every process and thread compiles hundreds of TypeScript files again.
 process.env['NODE_COMPILE_CACHE'] ??= join(ROOT, 'node_modules/.cache/quorlite-test');
