@@ -1,6 +1,6 @@
 /** Completes and checks the generated HTML. */
 
-import { readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 
 import { listFiles } from '../files.ts';
@@ -42,6 +42,7 @@ location.replace(new Map(${JSON.stringify(hrefs)}).get(anchor) ?? target);
 </script>
 </html>
 `;
+  mkdirSync(join(site, posix.dirname(path)), { recursive: true });
   writeFileSync(join(site, path.replace(/\.md$/, '.html')), html);
 }
 

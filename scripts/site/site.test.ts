@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 
 import { type MenuItem, menuOf } from './menu.ts';
-import { findBrokenLinks } from './output.ts';
+import { findBrokenLinks, writeForward } from './output.ts';
 import { collectSources } from './pages.ts';
 
 test('collectSources() makes a page of each linked file, but not of code or a moved page', (t) => {
@@ -74,6 +74,15 @@ test('findBrokenLinks() finds missing files and anchors, and resources of other 
     '/base/docs/a.html links to a missing anchor: ../#own',
     '/base/docs/a.html loads from another host: //example.com/a.png',
   ]);
+});
+
+test('writeForward() makes the old folder, and names the new page of each section', (t) => {
+  const site = folderOf(t, { 'docs/guide/a.html': '' });
+  const sections = { limits: '../reference/b.md#sizes' };
+  writeForward(site, { path: 'docs/old/a.md', link: '../guide/a.md', sections });
+  const html = readFileSync(join(site, 'docs/old/a.html'), 'utf8');
+  assert.ok(html.includes('<a href="../guide/a.html">'));
+  assert.ok(html.includes('["limits","../reference/b.html#sizes"]'));
 });
 
 function folderOf(t: TestContext, files: Readonly<Record<string, string>>): string {

@@ -79,6 +79,10 @@ test('a page that has moved forwards, and the search leaves it out', async (t) =
     await page.goto(`${home}docs/rotation.html${from}`, { waitUntil: 'commit' });
     await page.waitForURL(`${home}docs/guide/users.html${to}`, { waitUntil: 'networkidle' });
   }
+  await page.goto(`${home}docs/protect/volumes.html#limits`, { waitUntil: 'commit' });
+  await page.waitForURL(`${home}docs/reference/volume-data.html#limits`, {
+    waitUntil: 'networkidle',
+  });
 });
 
 test('a link that leaves docs/ shows the folder or the file', async (t) => {
