@@ -8,6 +8,7 @@ import type { Disk } from '../../base/disk/disk.ts';
 import { runTask } from '../../base/disk/task.ts';
 import { NO_BYTES } from '../../base/pure/bytes.ts';
 import type { Clock } from '../../base/pure/clock.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
 import { KeptReplies } from '../../database/state/kept-replies.ts';
 import { factsOf } from '../../database/state/metadata.ts';
 import { FIRST_STATE } from '../../database/state/sequence.ts';
@@ -57,6 +58,7 @@ export async function writeCatalogLog(
     metaPath: `${path}/meta`,
     segmentBytes: SEGMENT_BYTES,
     spares: 0,
+    sync: 'inline',
     onFatal: written.reject,
     onSpace: () => {},
   });
@@ -68,6 +70,9 @@ export async function writeCatalogLog(
     const write = { ticket: 0, hardState, installed: mark, entries, compacted: null, commit };
     journal.append(CLUSTER_GROUP, write, written.resolve);
     journal.flush();
+    // The flush has settled the write, unless the journal waits for room. Nothing would report that
+    // wait during a conversion, so the conversion fails, and the next start repeats it.
+    written.reject(new QuorliteError('disk-full', 'Cannot write the new journal: the disk is full'));
     await written.promise;
   } finally {
     journal.close();
