@@ -72,7 +72,9 @@ export async function writeCatalogLog(
     journal.flush();
     // The flush has settled the write, unless the journal waits for room. Nothing would report that
     // wait during a conversion, so the conversion fails, and the next start repeats it.
-    written.reject(new QuorliteError('disk-full', 'Cannot write the new journal: the disk is full'));
+    written.reject(
+      new QuorliteError('disk-full', 'Cannot write the new journal: the disk is full'),
+    );
     await written.promise;
   } finally {
     journal.close();

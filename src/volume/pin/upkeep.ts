@@ -13,6 +13,7 @@ import { volumeOf } from '../../cluster/catalog/volume-rules.ts';
 import type { Parts } from '../../cluster/control/parts.ts';
 import { recoveryPathIn } from '../../cluster/databases/recovery.ts';
 import { checkpointIn } from '../../database/history/checkpoint-moment.ts';
+import { CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
 import { metadataVolumeOf } from '../../sqlite/request/database-settings.ts';
 import { type RoomParts, RoomWatch } from './room.ts';
 import { type PinStorage, SetAside } from './set-aside.ts';
@@ -274,6 +275,14 @@ export class PinUpkeep {
     return databases.values().find((one) => one.lineage === lineage && one.name !== null);
   }
 
+  /** `RoomWatch` remembers a lack for a while, also if the log has let the replica catch up. */
+  #hasGoneOn(group: GroupId): boolean {
+    if (this.heldBack.has(group) || this.#unsaved.has(group)) return false;
+    const { requests, groups } = this.#parts.node.host;
+    const replica = group === CLUSTER_GROUP ? requests.replica : groups.replica(group);
+    return replica?.room.isBehind === false;
+  }
+
   *#problems(): Generator<ProblemReport> {
     const { agent, files } = this.#parts;
     for (const { volume, isGivenUp, isDoubted } of this.#unsettled)
@@ -284,7 +293,8 @@ export class PinUpkeep {
       if (record !== undefined && volumeOf(record) === null)
         yield lostState('database', String(record.name));
     }
-    const records = this.room.stuck.flatMap((group) => this.#inTheWayOf(group));
+    const behind = this.room.stuck.filter((group) => !this.#hasGoneOn(group));
+    const records = behind.flatMap((group) => this.#inTheWayOf(group));
     for (const subject of new Set(records.map((one) => volumeOf(one) ?? String(one.name)))) {
       const message =
         `This node stays behind with its last consistent state of ${subject}, ` +
