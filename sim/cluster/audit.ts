@@ -2,6 +2,7 @@
 
 import { MemoryDisk } from '../../src/base/disk/memory-disk.ts';
 import { messageOf, QuorliteError } from '../../src/base/pure/errors.ts';
+import type { BranchId } from '../../src/cluster/archive/branches/records.ts';
 import { chooseAll, momentIn, spanAt } from '../../src/cluster/archive/choose.ts';
 import { groupsIn, type Keyed } from '../../src/cluster/archive/holders.ts';
 import { clusterOf, groupOf, type Manifest } from '../../src/cluster/archive/manifest.ts';
@@ -25,6 +26,7 @@ const UNNOTICED_MS = 25_000;
 /** What the archive had at one time, as of its log object `number`. */
 interface Look {
   readonly atMs: number;
+  readonly branch: BranchId;
   readonly number: number;
   readonly groups: readonly Keyed[];
 }
@@ -73,7 +75,12 @@ export class Audit implements Workload {
       for (const group of earlier?.groups ?? []) this.#checkKept(group, groups);
       const before = this.#looks.at(-1)?.groups ?? [];
       const known = new Set(before.flatMap(({ spans }) => spans.map(({ id }) => id)));
-      this.#looks.push({ atMs: world.now, number: reader.manifest.number, groups });
+      this.#looks.push({
+        atMs: world.now,
+        branch: bucket.branch,
+        number: reader.manifest.number,
+        groups,
+      });
       // A new base takes over the entries that arrived during its upload.
       for (const archived of groups)
         for (const span of archived.spans.slice(1).filter(({ id, log }) => log && !known.has(id)))
@@ -106,8 +113,10 @@ export class Audit implements Workload {
     const { world, bucket } = this.#cluster;
     const lossAt = bucket.lastLossAt(isOfLog);
     const look = this.#looks.findLast(
-      ({ number, atMs }) =>
-        atMs > lossAt && !skipped.some(({ after, through }) => after < number && number < through),
+      ({ number, atMs, branch }) =>
+        branch === bucket.branch &&
+        atMs > lossAt &&
+        !skipped.some(({ after, through }) => after < number && number < through),
     );
     world.count(look === undefined ? 'archive looks without an earlier' : 'archive looks compared');
     return look;

@@ -3,6 +3,8 @@ import zlib from 'node:zlib';
 import { must } from '../../src/base/pure/assert.ts';
 import { equalBytes } from '../../src/base/pure/bytes.ts';
 import type { ArchiveStatus } from '../../src/cluster/archive/archiver.ts';
+import { accessToBranch, folderOfBranch } from '../../src/cluster/archive/branches/folders.ts';
+import { type BranchId, ROOT } from '../../src/cluster/archive/branches/records.ts';
 import { type Access, EncryptedStore } from '../../src/cluster/archive/encrypted-store.ts';
 import { Reader } from '../../src/cluster/archive/reader.ts';
 import { ArchiveService, type ArchiveSettings } from '../../src/cluster/archive/service.ts';
@@ -41,6 +43,9 @@ export const PASS_MS = 30_000;
 /** The only objects that change. An idle writer uploads them too. */
 const CHANGING = /^probe\/(progress|spare|takeover)/;
 
+/** The folder of a branch, at the start of a name. */
+const FOLDER = /^branch\/([\da-f]+)\//;
+
 const KEYS = ['k'.repeat(32), 'n'.repeat(32)];
 
 /**
@@ -49,10 +54,14 @@ const KEYS = ['k'.repeat(32), 'n'.repeat(32)];
  * much later. The plan says whether the store also damages objects, lists them in any order, or
  * lacks conditional uploads. Each process has the two keys in an order of its own, so a new writer
  * may change the key.
+ *
+ * Methods that take or give the names of objects mean those within the branch that has begun last.
  */
 export class Bucket {
   /** The archive options of the nodes. Some runs have no archive. */
   readonly settings: ArchiveSettings;
+  /** The branch that has got its first log object last. */
+  branch: BranchId = ROOT;
   /** How many uploads the nodes have begun. One that hung may arrive much later. */
   uploads = 0;
   /** How many of the uploads were summaries. */
@@ -133,15 +142,16 @@ export class Bucket {
 
   damage(name: string, damage: (typeof OBJECT_DAMAGES)[number]): void {
     const world = this.#world;
-    const bytes = must(this.#objects.get(name), () => `The bucket lacks ${name}`);
+    const path = folderOfBranch(this.branch) + name;
+    const bytes = must(this.#objects.get(path), () => `The bucket lacks ${name}`);
     world.note('bucket', `${damage} ${name}`);
     world.count(`archive objects: ${damage} in ${name.slice(0, name.indexOf('/'))}`);
     this.lost.set(name, world.now);
     this.#reads.set(name, 0);
-    if (damage === 'lose' || bytes.length === 0) return void this.#objects.delete(name);
+    if (damage === 'lose' || bytes.length === 0) return void this.#objects.delete(path);
     const at = this.#draw.below(bytes.length);
     const flipped = Number(bytes[at]) ^ (1 << this.#draw.below(8));
-    this.#objects.set(name, damage === 'cut' ? bytes.slice(0, at) : bytes.with(at, flipped));
+    this.#objects.set(path, damage === 'cut' ? bytes.slice(0, at) : bytes.with(at, flipped));
   }
 
   /** Whether a node has read a damaged object whole, and had time to confirm the damage. */
@@ -159,7 +169,9 @@ export class Bucket {
   /** Returns a function that gives another bucket the objects which this one has now. */
   copier(): (other: Bucket) => void {
     const objects = new Map(this.#objects);
+    const { branch } = this;
     return (other) => {
+      other.branch = branch;
       for (const [name, bytes] of objects) other.#objects.set(name, bytes);
     };
   }
@@ -182,6 +194,14 @@ export class Bucket {
   }
 
   get names(): string[] {
+    const folder = folderOfBranch(this.branch);
+    const isOwn = (path: string): boolean => path === folder + nameIn(path);
+    const own = this.paths.filter((path) => isOwn(path) && !path.startsWith('branches/'));
+    return own.map(nameIn);
+  }
+
+  /** The names of all objects, with the folders of their branches. */
+  get paths(): string[] {
     return [...this.#objects.keys()];
   }
 
@@ -213,9 +233,9 @@ export class Bucket {
     );
   }
 
-  /** Opens the archive from outside, without its spares. No time passes while it is read. */
-  async read(): Promise<Reader> {
-    return await Reader.open(await EncryptedStore.open(this.access));
+  /** Opens one branch from outside, without its spares. No time passes while it is read. */
+  async read(branch: BranchId = this.branch): Promise<Reader> {
+    return await Reader.open(await EncryptedStore.open(accessToBranch(this.access, branch)));
   }
 
   /** The bucket as seen from outside. */
@@ -228,7 +248,8 @@ export class Bucket {
     const objects = this.#objects;
     const ask = <T>(effect: () => T, isLarge = false): Promise<T> =>
       lifetime === null ? Promise.resolve(effect()) : this.#ask(lifetime, effect, isLarge);
-    const upload = async <T>(name: string, effect: () => T): Promise<T> => {
+    const upload = async <T>(path: string, effect: () => T): Promise<T> => {
+      const name = nameIn(path);
       const delayMs = this.#world.isWorking ? this.delayOf(name) : 0;
       if (lifetime !== null && name.startsWith('blob/'))
         await this.#wait(lifetime, this.blobDelayMs);
@@ -239,19 +260,21 @@ export class Bucket {
     };
     // A new writer lists the keys before it reads the log. A writer's check does not.
     let isOpening = false;
-    const list = async (folder: string, after: string): Promise<string[]> => {
+    const list = async (path: string, after: string): Promise<string[]> => {
+      const folder = nameIn(path);
       const mayDepose = isOpening && folder === 'log/' && after !== '';
       if (folder === 'keys/' || folder === 'log/') isOpening = folder === 'keys/' && after === '';
       if (lifetime !== null && mayDepose) await this.#depose(lifetime);
-      const isListed = (name: string): boolean => name.startsWith(folder) && name > after;
-      return ask(() => this.#inOrder(this.names.filter(isListed)));
+      const isListed = (name: string): boolean => name.startsWith(path) && name > after;
+      return ask(() => this.#inOrder(this.paths.filter(isListed)));
     };
     return {
       place: 'sim:',
       has: (name) => ask(() => objects.has(name)),
       get: (name, { offset, bytes } = { offset: 0, bytes: Infinity }) =>
         ask(() => {
-          if (lifetime !== null && bytes === Infinity && objects.has(name)) this.#countRead(name);
+          if (lifetime !== null && bytes === Infinity && objects.has(name))
+            this.#countRead(nameIn(name));
           return objects.get(name)?.slice(offset, offset + bytes) ?? null;
         }),
       put: async (name, content) => {
@@ -293,8 +316,14 @@ export class Bucket {
     return 'created';
   }
 
-  #put(name: string, bytes: Uint8Array): void {
-    const old = this.#objects.get(name);
+  #put(path: string, bytes: Uint8Array): void {
+    const name = nameIn(path);
+    const branch = FOLDER.exec(path)?.[1] ?? ROOT;
+    const isLog = (one: string): boolean => /^(log|index)\//.test(nameIn(one));
+    const isOfBranch = (one: string): boolean => (FOLDER.exec(one)?.[1] ?? ROOT) === branch;
+    const mayBegin = isLog(path) && branch !== this.branch;
+    if (mayBegin && !this.paths.some((one) => isOfBranch(one) && isLog(one))) this.branch = branch;
+    const old = this.#objects.get(path);
     // A summary or a range that is uploaded again says the same, but has another nonce.
     const isRepeated =
       name.startsWith('index/') || (name.startsWith('blob/') && old?.length === bytes.length);
@@ -302,8 +331,8 @@ export class Bucket {
     const isRepair = this.lost.has(name) && /^(blob|keys|probe)\//.test(name);
     const mayChange = isRepeated || isRepair || CHANGING.test(name);
     if (old !== undefined && !equalBytes(old, bytes) && !mayChange)
-      this.#world.violate('archive', `${name} was overwritten`);
-    this.#objects.set(name, new Uint8Array(bytes));
+      this.#world.violate('archive', `${path} was overwritten`);
+    this.#objects.set(path, new Uint8Array(bytes));
   }
 
   #inOrder(names: string[]): string[] {
@@ -362,4 +391,9 @@ export class Bucket {
 /** Whether an object belongs to neither a base nor a blob. */
 export function isOfLog(name: string): boolean {
   return !name.startsWith('base/') && !name.startsWith('blob/');
+}
+
+/** Returns the name of an object within its branch. */
+function nameIn(path: string): string {
+  return path.replace(FOLDER, '');
 }

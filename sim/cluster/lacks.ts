@@ -64,6 +64,7 @@ function takenOver(manifest: Manifest): Manifest {
     names: new Map(),
     leftOut: new Set(),
     start: null,
+    inherited: new Map(),
     timeMs: manifest.timeMs + 1,
     isOld: () => false,
   });

@@ -1,7 +1,8 @@
 import { FREE_BYTES } from '../../src/base/disk/free-space.ts';
 import { silentLogger } from '../../src/base/pure/logger.ts';
 import { isOperational, nullIf } from '../../src/base/system/failures.ts';
-import type { Reader } from '../../src/cluster/archive/reader.ts';
+import { Archive } from '../../src/cluster/archive/branches/archive.ts';
+import type { Access } from '../../src/cluster/archive/encrypted-store.ts';
 import {
   type Preference,
   type RecoveryPlan,
@@ -9,6 +10,7 @@ import {
   stateIn,
 } from '../../src/cluster/databases/recovery-plan.ts';
 import { openSurvivor } from '../../src/cluster/databases/survivor.ts';
+import { planWithArchive } from '../../src/node/recovery/archive-plan.ts';
 import { decideRecovery } from '../../src/node/recovery/decision.ts';
 import { plannerFor, usePlan } from '../../src/node/recovery/plan.ts';
 import type { RecoveryPurpose } from '../../src/replication/host/recover.ts';
@@ -27,7 +29,7 @@ const NEARLY_FULL_BYTES = FREE_BYTES.growth - 4 * 1_048_576;
 type RecoverFlags = {
   readonly purpose: RecoveryPurpose;
   readonly acceptsLoss: boolean;
-  readonly archive?: Reader | null;
+  readonly archive?: Access | null;
   readonly prefer?: Side;
   readonly preferByName?: Preference['byName'];
   readonly isDryRun?: boolean;
@@ -56,8 +58,8 @@ export async function tryRecover(
 ): Promise<string | null> {
   const { world, bucket } = cluster;
   cluster.lose(machine);
-  const reader = bucket.isDown ? null : await bucket.read().catch(nullIf(isOperational));
-  const flags = { purpose: 'replace', acceptsLoss, archive: reader } as const;
+  const archive = bucket.isDown ? null : bucket.access;
+  const flags = { purpose: 'replace', acceptsLoss, archive } as const;
   let preferByName: Preference['byName'] = [];
   const onPlan = (plan: RecoveryPlan): void => void (preferByName = laterPastsIn(plan));
   const refusal = await runRecover(world, machine, { ...flags, onPlan });
@@ -147,11 +149,12 @@ async function command(
   try {
     const preference = { all: prefer ?? null, byName: preferByName };
     const planner = await plannerFor(survivor, { preference, acceptsLoss });
-    const writer = archive?.manifest.cluster ?? null;
-    const isKnown = archive !== null && survivor.survivedFor(writer)?.cluster === writer;
-    const planned = isKnown ? await planner.withArchive(archive) : planner.alone;
+    const opened = archive && (await Archive.open(archive).catch(nullIf(isOperational)));
+    const compared = opened && (await planWithArchive(survivor, planner, opened));
+    const planned = compared?.planned ?? planner.alone;
     const decision = decideRecovery({
       ...survivor,
+      successor: survivor.successor ?? compared?.successor ?? null,
       others: [],
       comparison: planned.plan.comparison,
       preference,

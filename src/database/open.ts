@@ -1,7 +1,9 @@
+import { randomFillSync } from 'node:crypto';
 import { dirname } from 'node:path';
 
 import { accountOf } from '../base/disk/account.ts';
 import type { Disk } from '../base/disk/disk.ts';
+import { toHex } from '../base/pure/bytes.ts';
 import type { Clock } from '../base/pure/clock.ts';
 import type { Logger } from '../base/pure/logger.ts';
 import { hasRoomForThread } from '../base/system/memory-watch.ts';
@@ -39,7 +41,7 @@ let pageFrames: PageFrames | undefined;
 
 /** The threads, memory and randomness that SQL uses. The simulator supplies its own. */
 export interface SqlPort {
-  /** The source of SQL's `random()` on the main thread. Default: the operating system's. */
+  /** The source of ids, and of SQL's `random()` on the main thread. Default: the system's. */
   readonly random?: (into: Uint8Array) => void;
   /** The time zone of SQL on the main thread. It must be that of the workers. Default: UTC. */
   readonly timeZone?: TimeZone;
@@ -85,6 +87,13 @@ export const THREADED_SQL: SqlPort = {
   appendedStateBytes: 65_536,
 };
 
+/** Returns so many random bytes as hexadecimal digits. */
+export function drawDigits({ random = randomFillSync }: SqlPort, bytes: number): string {
+  const drawn = new Uint8Array(bytes);
+  random(drawn);
+  return toHex(drawn);
+}
+
 /** Returns the worker threads of a node. */
 export function poolOf(
   sql: SqlPort,
@@ -120,6 +129,7 @@ export interface OpenDatabaseOptions {
   readonly isInternal?: DatabaseMachineOptions['isInternal'];
   readonly rules?: DatabaseMachineOptions['rules'];
   readonly reserve?: DatabaseMachineOptions['reserve'];
+  readonly runSource?: DatabaseMachineOptions['runSource'];
   readonly makeRecorder?: DatabaseMachineOptions['makeRecorder'];
   readonly admitChange?: DatabaseMachineOptions['admitChange'];
   readonly refusalOfBlobs?: DatabaseMachineOptions['refusalOfBlobs'];
@@ -190,6 +200,7 @@ function machineOn(main: MainFile, options: OpenDatabaseOptions): DatabaseMachin
     rules: options.rules,
     isInternal: options.isInternal,
     reserve: options.reserve,
+    runSource: options.runSource,
     makeRecorder: options.makeRecorder,
     admitChange: options.admitChange,
     refusalOfBlobs: options.refusalOfBlobs,

@@ -111,6 +111,7 @@ export async function checkUpgrade({ cluster, states }: Setting): Promise<void> 
     names: new Map(),
     leftOut: new Set(),
     start: null,
+    inherited: new Map(),
     timeMs: manifest.timeMs,
     isOld: () => false,
   });

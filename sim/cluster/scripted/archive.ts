@@ -207,7 +207,7 @@ export async function recoverBehindArchive(steps: ScriptSteps): Promise<void> {
       world.violate('archive', `after the ${attempt} recovery, the status names no loss`);
   }
   cluster.lose(survivor);
-  const flags = { purpose: 'replace', acceptsLoss: false, archive: await bucket.read() } as const;
+  const flags = { purpose: 'replace', acceptsLoss: false, archive: bucket.access } as const;
   const refusal = await runRecover(world, survivor, flags);
   if (refusal?.includes('--prefer') !== true)
     world.violate('archive', `a recovery does not ask which writes to keep: ${refusal}`);

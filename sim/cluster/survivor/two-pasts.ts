@@ -71,7 +71,7 @@ export async function tellSameNumbers(scene: AttachScene): Promise<void> {
   await makeSome(scene, survivor, 2);
   cluster.lose(survivor);
   cluster.bucket.isDown = false;
-  const archive = await cluster.bucket.read();
+  const archive = cluster.bucket.access;
   const prefer = draw.pick(['node', 'archive'] as const);
   const flags = { purpose: 'replace', acceptsLoss: false, archive, prefer } as const;
   world.violate('restored', await runRecover(world, survivor, flags));
@@ -157,7 +157,7 @@ async function recoverWith(scene: AttachScene, survivor: Machine, prefer: Side):
   const { cluster, world, draw } = scene;
   cluster.lose(survivor);
   cluster.bucket.isDown = false;
-  const archive = await cluster.bucket.read();
+  const archive = cluster.bucket.access;
   const flags = { purpose: 'replace', acceptsLoss: false, archive } as const;
   const refusal = await runRecover(world, survivor, flags);
   if (![/--prefer/, /shop/, /orders/].every((word) => word.test(String(refusal))))

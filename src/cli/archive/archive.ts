@@ -4,11 +4,15 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { fileOperand, sh } from '../../base/pure/sh.ts';
 import { visible } from '../../base/pure/visible.ts';
 import { checkNoJournal } from '../../base/system/save-file.ts';
 import { stderr, stdout } from '../../base/system/stdio.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import { nameOfRange } from '../../cluster/archive/blobs/range-objects.ts';
+import type { Archive, CommandFor } from '../../cluster/archive/branches/archive.ts';
+import type { Branch } from '../../cluster/archive/branches/read.ts';
+import { closingOf, lineOf, openIn } from '../../cluster/archive/branches/records.ts';
 import {
   type Choice,
   chooseByName,
@@ -20,7 +24,7 @@ import { groupsIn, type Keyed } from '../../cluster/archive/holders.ts';
 import { Inventory } from '../../cluster/archive/inventory.ts';
 import { ahead } from '../../cluster/archive/objects.ts';
 import type { Reader } from '../../cluster/archive/reader.ts';
-import { explained } from '../../cluster/archive/restore.ts';
+import { explained, readingArchive } from '../../cluster/archive/restore.ts';
 import { earlierStateText, salvage } from '../../cluster/archive/salvage.ts';
 import { examineObject } from '../../cluster/archive/scrub/examine.ts';
 import { readProgress } from '../../cluster/archive/scrub/progress.ts';
@@ -43,6 +47,7 @@ import { interruptible } from '../interruptible.ts';
 import { openGivenArchive } from '../machine/archive.ts';
 import { findMachine } from '../machine/installed.ts';
 import type { Format } from '../output.ts';
+import { branchDocumentOf, choiceLines, headingOf } from './branches.ts';
 import type { ArchiveOptions, RestoreOptions } from './options.ts';
 import { pagesBeside, saveAsPlainFile } from './plain-file.ts';
 import { checkByReplay, type Scratch, scratchAt } from './replay-check.ts';
@@ -64,6 +69,27 @@ interface Surveyed extends Remarks {
   readonly left: readonly Keyed[];
 }
 
+/** What `list` has found in one branch. */
+interface BranchListing {
+  readonly cluster: string | null;
+  readonly writtenAt: string | null;
+  readonly checkedAt: string | null;
+  readonly users: number;
+  readonly databases: readonly object[];
+  readonly problems: readonly string[];
+  readonly failures: number;
+}
+
+const NOT_LISTED: BranchListing = {
+  cluster: null,
+  writtenAt: null,
+  checkedAt: null,
+  users: 0,
+  databases: [],
+  problems: [],
+  failures: 0,
+};
+
 /** `quorlite restore` */
 export function restore(
   { from, db, at, archiveKey, allowEarlier: allowsEarlier }: RestoreOptions,
@@ -78,8 +104,15 @@ export function restore(
       `Cannot restore: ${file} already exists. Move it, or use another name`,
     );
   checkNoJournal(file);
-  return withReader({ archiveKey }, from, (reader) =>
+  const commandFor = (url: string): string => {
+    const options = new Map(at === null ? [] : [['--at', at]]);
+    return sh`quorlite restore ${fileOperand(file)} --db ${db} ${options} --from ${url}`;
+  };
+  return withArchive({ archiveKey, commandFor }, from, (archive) =>
     explained(`Cannot restore ${db} to ${momentText(moment)}`, async () => {
+      const reader = await archive.read({ moment, name: db, nowMs: Date.now() });
+      if (moment.clockMs === Infinity && reader !== archive.present.reader)
+        stderr.line(`This is the ${db} of an earlier cluster.`);
       const consent = { nowMs: Date.now(), allowsEarlier, option: '--allow-earlier' };
       const placed = momentBeforeDamage(reader, moment, consent);
       if (placed.warning !== null) stderr.line(`${placed.warning}.`);
@@ -98,54 +131,106 @@ export function restore(
 
 /** `quorlite archive list` */
 export function list(options: ArchiveOptions & Format, url: string | null): Promise<number> {
-  return withReader(options, url, async (reader, signal) => {
-    const { store } = reader;
-    const { suspects, passedMs } = await readProgress(store);
-    const problems = [...problemsOfWhole(reader), ...(await examineAll(reader, suspects, signal))];
-    const archive = { reader, inventory: await Inventory.take(store) };
-    for (const range of archive.inventory.blobs)
-      if (store.altered.has(nameOfRange(store, range))) archive.inventory.blobs.delete(range);
-    const surveys = surveyAll(archive, signal, async (lineage, remarks) => {
-      for (const lack of await lacksOfBlobs(archive, lineage)) remarks.problems.add(lack);
+  return withArchive(options, url, async (archive, signal) => {
+    const report = options.json ? (): void => {} : print;
+    const listed = new Map<Branch, BranchListing>();
+    const failures = await forEachBranch(archive, report, async (branch, reader) => {
+      const untilMs = closingOf(archive.branches, branch)?.atMs ?? null;
+      const listing = await listBranch(reader, { untilMs, report }, signal);
+      listed.set(branch, listing);
+      return listing.failures;
     });
-    const databases: object[] = [];
-    let failures = problems.length;
-    for await (const one of surveys) {
-      failures += one.problems.size;
-      if (options.json)
-        databases.push({
-          ...documentOf(one.left),
-          problems: [...one.problems],
-          notes: [...one.notes],
-        });
-      else print(titleOf(one.left), ...linesOf(one, 'FAILED: '));
-    }
-    const checkedAt = passedMs === null ? null : timeText(passedMs);
-    const pass =
-      checkedAt === null ? 'has not read all objects yet' : `last read all objects by ${checkedAt}`;
-    const { users, timeMs, cluster } = reader.manifest;
-    const writtenAt = cluster === null ? null : timeText(timeMs);
-    const document = { cluster, writtenAt, checkedAt, users: users.length, databases, problems };
-    if (options.json) stdout.writeJson(`${JSON.stringify(document)}\n`);
-    else print(...writerLines(reader), `The writer ${pass}.`, ...verdictLines(problems, failures));
+    if (options.json) stdout.writeJson(`${JSON.stringify(archiveDocumentOf(archive, listed))}\n`);
     return failures > 0 ? 1 : 0;
   });
 }
 
 /** `quorlite archive verify` */
 export function verify(options: ArchiveOptions, url: string | null): Promise<number> {
-  return withReader(options, url, async (reader, signal) => {
+  return withArchive(options, url, async (archive, signal) => {
     const folder = await mkdtemp(path.join(tmpdir(), 'quorlite-verify-'));
     const scratch = scratchAt(path.join(folder, 'restored.db'));
     try {
-      return await verifyArchive(reader, { scratch, report: print }, signal);
+      const failures = await forEachBranch(archive, print, (_, reader) =>
+        verifyArchive(reader, { scratch, report: print }, signal),
+      );
+      return failures > 0 ? 1 : 0;
     } finally {
       await rm(folder, { recursive: true, force: true });
     }
   });
 }
 
-/** Checks an open archive, and passes each finding to `report`. Returns the exit code. */
+/** Reports the chosen branch, or all of them, oldest first. Returns the number of failures. */
+async function forEachBranch(
+  archive: Archive,
+  report: typeof print,
+  check: (branch: Branch, reader: Reader) => Promise<number>,
+): Promise<number> {
+  const chosen = await readingArchive(archive.access, () => archive.chosen);
+  let failures = 0;
+  for (const [at, branch] of (chosen === null ? archive.branches : [chosen]).entries()) {
+    report(...(at > 0 ? [''] : []), ...headingOf(archive, branch));
+    const { reader } = branch;
+    if (reader instanceof QuorliteError) report(`FAILED: ${reader.message}`);
+    failures += reader instanceof QuorliteError ? 1 : await check(branch, reader);
+  }
+  if (chosen === null) report(...choiceLines(archive));
+  return failures;
+}
+
+/** `untilMs` is when the branch was closed. */
+async function listBranch(
+  reader: Reader,
+  { untilMs, report }: { readonly untilMs: number | null; readonly report: typeof print },
+  signal: AbortSignal,
+): Promise<BranchListing> {
+  const { store } = reader;
+  const { suspects, passedMs } = await readProgress(store);
+  const problems = [...problemsOfWhole(reader), ...(await examineAll(reader, suspects, signal))];
+  const archive = { reader, inventory: await Inventory.take(store) };
+  for (const range of archive.inventory.blobs)
+    if (store.altered.has(nameOfRange(store, range))) archive.inventory.blobs.delete(range);
+  const surveys = surveyAll(archive, signal, async (lineage, remarks) => {
+    for (const lack of await lacksOfBlobs(archive, lineage)) remarks.problems.add(lack);
+  });
+  const databases: object[] = [];
+  let failures = problems.length;
+  for await (const one of surveys) {
+    const remarks = { problems: [...one.problems], notes: [...one.notes] };
+    failures += one.problems.size;
+    databases.push({ ...documentOf(one.left, untilMs), ...remarks });
+    report(titleOf(one.left, untilMs), ...linesOf(one, 'FAILED: '));
+  }
+  const checkedAt = passedMs === null ? null : timeText(passedMs);
+  const pass =
+    checkedAt === null ? 'has not read all objects yet' : `last read all objects by ${checkedAt}`;
+  const { users, timeMs, cluster } = reader.manifest;
+  const writtenAt = cluster === null ? null : timeText(timeMs);
+  report(...writerLines(reader), `The writer ${pass}.`, ...verdictLines(problems, failures));
+  return { cluster, writtenAt, checkedAt, users: users.length, databases, problems, failures };
+}
+
+/** The fields of the whole archive are those of its newest open branch, with all earlier ones. */
+function archiveDocumentOf(archive: Archive, listed: ReadonlyMap<Branch, BranchListing>): object {
+  const head = archive.chosen ?? openIn(archive.branches).findLast((one) => listed.has(one));
+  const line = head === undefined ? [] : lineOf(archive.branches, head).reverse();
+  const problemsOf = (branch: Branch): readonly string[] =>
+    branch.reader instanceof QuorliteError
+      ? [branch.reader.message]
+      : (listed.get(branch)?.problems ?? []);
+  const branches = archive.branches.map((branch) => {
+    const { failures: _, ...listing } = listed.get(branch) ?? NOT_LISTED;
+    return { ...branchDocumentOf(archive, branch), ...listing, problems: problemsOf(branch) };
+  });
+  const { cluster, writtenAt, checkedAt, users } = (head && listed.get(head)) ?? NOT_LISTED;
+  const databases = line.flatMap((branch) => listed.get(branch)?.databases ?? []);
+  const problems = archive.branches.flatMap(problemsOf);
+  const document = { cluster, writtenAt, checkedAt, users, databases, problems };
+  return branches.length === 1 ? document : { ...document, branches };
+}
+
+/** Checks one branch, and passes each finding to `report`. Returns the exit code. */
 export async function verifyArchive(
   reader: Reader,
   { scratch, report }: { readonly scratch: Scratch; readonly report: typeof print },
@@ -172,13 +257,13 @@ export async function verifyArchive(
   return failures > 0 ? 1 : 0;
 }
 
-function withReader(
-  { archiveKey }: ArchiveOptions,
+function withArchive(
+  { archiveKey, commandFor }: ArchiveOptions & { readonly commandFor?: CommandFor },
   url: string | null,
-  use: (reader: Reader, signal: AbortSignal) => Promise<number>,
+  use: (archive: Archive, signal: AbortSignal) => Promise<number>,
 ): Promise<number> {
   return interruptible(async (signal) =>
-    use(await openGivenArchive({ url, key: archiveKey }, signal), signal),
+    use(await openGivenArchive({ url, key: archiveKey }, signal, commandFor), signal),
   );
 }
 
@@ -198,7 +283,10 @@ async function writeFile(
   if (found.damage !== null) stderr.line(`This is an earlier state, because ${found.damage}.`);
   checkFilled(settings, pages);
   if (metadataVolumeOf(settings) !== null && mayHaveExtents(pages))
-    await inlineExtents(pages, { blobs: reader.blobs, pace: new Pace(SYSTEM_CLOCK, null) });
+    await inlineExtents(pages, {
+      blobs: reader.blobsOfGroup(choice.archived),
+      pace: new Pace(SYSTEM_CLOCK, null),
+    });
   await saveAsPlainFile(pages, file);
   return found.point;
 }
@@ -247,8 +335,9 @@ async function examineAll(
   return failures;
 }
 
-function titleOf(lineage: readonly Keyed[]): string {
-  const { name, endedMs } = lineage.at(-1) as Keyed;
+function titleOf(lineage: readonly Keyed[], untilMs: number | null = null): string {
+  const { name, endedMs: ownMs } = lineage.at(-1) as Keyed;
+  const endedMs = ownMs ?? untilMs;
   return endedMs === null ? name : `${name} (until ${timeText(endedMs)})`;
 }
 
@@ -261,8 +350,9 @@ function linesOf({ left, problems, notes }: Surveyed, mark: string): string[] {
 }
 
 /** Describes a database for `--json`. */
-function documentOf(lineage: readonly Keyed[]): object {
-  const { name, endedMs } = lineage.at(-1) as Keyed;
+function documentOf(lineage: readonly Keyed[], untilMs: number | null): object {
+  const { name, endedMs: ownMs } = lineage.at(-1) as Keyed;
+  const endedMs = ownMs ?? untilMs;
   const pointOf = ({ index, clockMs }: Moment): object => ({
     index,
     time: clockMs > 0 ? timeText(clockMs) : null,

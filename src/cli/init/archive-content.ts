@@ -26,7 +26,7 @@ export async function archiveContentOf(record: ClusterRecord, url: string): Prom
   const signal = AbortSignal.any([requests.signal, AbortSignal.timeout(READ_MS)]);
   try {
     const keys = parseKeys(options['archive-key'] ?? variables['QUORLITE_ARCHIVE_KEY'] ?? null);
-    const { manifest } = await openArchive({ store: openStore(url, signal, variables), keys });
+    const { manifest } = await openArchive({ store: openStore(url, signal, variables), keys, url });
     return contentOf(manifest, url);
   } catch (error) {
     if (isError(error) && error.cause instanceof NoArchive) return withoutContent(url);

@@ -1,7 +1,8 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { Archive, type CommandFor } from '../../cluster/archive/branches/archive.ts';
 import { parseKeys } from '../../cluster/archive/encrypted-store.ts';
 import { openStore } from '../../cluster/archive/open-store.ts';
-import { openArchive } from '../../cluster/archive/restore.ts';
+import { readingArchive } from '../../cluster/archive/restore.ts';
 import { findMachine } from './installed.ts';
 
 /**
@@ -13,7 +14,8 @@ import { findMachine } from './installed.ts';
 export function openGivenArchive(
   { url, key }: { readonly url: string | null; readonly key: string | null },
   signal: AbortSignal,
-): ReturnType<typeof openArchive> {
+  commandFor?: CommandFor,
+): Promise<Archive> {
   const machine = findMachine();
   const installed = machine?.setting('archive') ?? null;
   const chosen = url ?? installed;
@@ -26,5 +28,6 @@ export function openGivenArchive(
   // AWS's providers read the variables of the process.
   for (const [name, value] of Object.entries(own?.variables ?? {})) process.env[name] ??= value;
   const keys = parseKeys(key ?? own?.setting('archiveKey') ?? null);
-  return openArchive({ store: openStore(chosen, signal), keys });
+  const access = { store: openStore(chosen, signal), keys, url: chosen };
+  return readingArchive(access, () => Archive.open(access, commandFor));
 }

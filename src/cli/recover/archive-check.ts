@@ -5,21 +5,24 @@ import { pathToFileURL } from 'node:url';
 
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { ClusterId } from '../../base/pure/ids.ts';
+import { sh } from '../../base/pure/sh.ts';
+import { Archive } from '../../cluster/archive/branches/archive.ts';
+import { readBranch } from '../../cluster/archive/branches/read.ts';
 import { parseKeys } from '../../cluster/archive/encrypted-store.ts';
 import { openStore } from '../../cluster/archive/open-store.ts';
-import { openArchive } from '../../cluster/archive/restore.ts';
+import { readingArchive } from '../../cluster/archive/restore.ts';
 import type { Survivor } from '../../cluster/databases/survivor.ts';
+import { planWithArchive } from '../../node/recovery/archive-plan.ts';
 import type { Planned, Planner } from '../../node/recovery/plan.ts';
 import type { RecoverOptions } from './options.ts';
 
-/** The result. `writtenMs` is when the archive was last written. */
+/** `writtenMs` is when the archive was last written. `successor` has replaced the node's cluster. */
 export type ArchiveCheck =
   | { readonly kind: 'none' }
   | {
       readonly kind: 'unchecked';
       readonly url: string;
       readonly reason: string;
-      /** The writer, if it has replaced the cluster of the node. */
       readonly successor?: ClusterId | null;
     }
   | {
@@ -29,6 +32,7 @@ export type ArchiveCheck =
       /** Whether a node has written to it during the check. */
       readonly isGrowing: boolean;
       readonly planned: Planned;
+      readonly successor?: ClusterId | null;
     };
 
 const FILE = 'file://';
@@ -59,24 +63,21 @@ export async function checkArchive(
   const store = openStore(given, requests.signal);
   const { place: url } = store;
   try {
-    const reader = await openArchive({ store, keys });
-    const { manifest, damage } = reader;
-    const survived = survivor.survivedFor(manifest.cluster);
-    if (survived === null || manifest.cluster !== survived.cluster) {
+    const access = { store, keys, url: given };
+    const commandFor = (chosen: string): string => sh`--archive ${chosen}`;
+    const opened = await readingArchive(access, () => Archive.open(access, commandFor));
+    const { branch, reader, planned, successor } = await planWithArchive(survivor, planner, opened);
+    const { manifest, damage, newest } = reader;
+    if (planned === null) {
       const reason = `The node does not know its writer, the cluster ${manifest.cluster}`;
-      const own = survivor.clusterOfData;
-      const isReplaced =
-        survivor.archiveWriter === own && manifest.replaced?.some((one) => one.cluster === own);
-      return { kind: 'unchecked', url, reason, ...(isReplaced && { successor: manifest.cluster }) };
+      return { kind: 'unchecked', url, reason, successor };
     }
-    const planned = await planner.withArchive(reader);
     if (damage !== null && planned.newer.length === 0)
-      return { kind: 'unchecked', url, reason: damage };
+      return { kind: 'unchecked', url, reason: damage, successor };
     const isRecent = Date.now() - manifest.timeMs < RECENT_MS;
     if (isRecent) await setTimeout(WATCH_MS);
-    const later = isRecent ? (await openArchive({ store, keys })).manifest : manifest;
-    const isGrowing = later.number > manifest.number;
-    return { kind: 'compared', url, writtenMs: manifest.timeMs, isGrowing, planned };
+    const isGrowing = isRecent && (await readBranch(access, branch)).newest > newest;
+    return { kind: 'compared', url, writtenMs: manifest.timeMs, isGrowing, planned, successor };
   } catch (error) {
     if (!(error instanceof QuorliteError)) throw error;
     if (error.code === 'disk-full') throw withoutRoom(error);

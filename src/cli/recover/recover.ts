@@ -138,7 +138,7 @@ function checkNames({ byName }: Preference, { own, comparison }: RecoveryPlan): 
 }
 
 function successorIn(archive: ArchiveCheck): ClusterId | null {
-  return archive.kind === 'unchecked' ? (archive.successor ?? null) : null;
+  return archive.kind === 'none' ? null : (archive.successor ?? null);
 }
 
 const IS_CLONE =

@@ -7,10 +7,11 @@ import { NodeDisk } from '../../base/disk/node-disk.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { sh } from '../../base/pure/sh.ts';
 import { stderr } from '../../base/system/stdio.ts';
+import { lineOf } from '../../cluster/archive/branches/records.ts';
 import { momentBeforeDamage } from '../../cluster/archive/choose.ts';
 import { damageOf } from '../../cluster/archive/reader.ts';
-import { explained } from '../../cluster/archive/restore.ts';
-import { isMetadataDatabase } from '../../cluster/catalog/names.ts';
+import { explained, readingArchive } from '../../cluster/archive/restore.ts';
+import { isMetadataDatabase, metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import { LATEST, momentText, timeText } from '../../database/history/moment.ts';
 import { PageFile } from '../../database/history/page-file.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
@@ -76,19 +77,27 @@ export async function archiveSource(
 ): Promise<ExportSource> {
   const { from, at, archiveKey, only, allowEarlier } = options;
   const asked = at === null ? LATEST : metadataMomentOf(parseAskedMoment(at, Date.now()));
-  const reader = await openGivenArchive({ url: from, key: archiveKey }, signal);
-  const databases = Object.values(reader.manifest.databases);
+  const commandFor = (url: string): string => sh`--from ${url}`;
+  const archive = await openGivenArchive({ url: from, key: archiveKey }, signal, commandFor);
+  const line = await readingArchive(archive.access, () =>
+    lineOf(archive.branches, archive.present),
+  );
+  const databases = line
+    .toReversed()
+    .flatMap(({ manifest }) => Object.values(manifest?.databases ?? {}));
   const volumes = volumesIn(databases);
   async function* read(volume: string, scratch: string): AsyncIterable<Uint8Array> {
     const makePages = (): PageFile =>
       new PageFile(new NodeDisk(), path.join(scratch, randomUUID()));
     const attempt = `Cannot read the volume ${volume} as of ${momentText(asked)}`;
-    using moment = await explained(attempt, () => {
+    using moment = await explained(attempt, async () => {
       if (!volumes.includes(volume))
         throw new QuorliteError(
           'unknown-database',
           `the archive has these volumes: ${volumes.join(', ') || 'none'}`,
         );
+      const name = metadataDatabaseOf(volume);
+      const reader = await archive.read({ moment: asked, name, nowMs: Date.now() });
       const consent = { nowMs: Date.now(), allowsEarlier: allowEarlier, option: '--allow-earlier' };
       const placed = momentBeforeDamage(reader, asked, consent);
       if (placed.warning !== null) stderr.line(`${placed.warning}.`);

@@ -1,40 +1,44 @@
-/** Finds out whether an archive has something that its own cluster lacks. */
+/** Finds out whether a branch of the archive has something that a cluster lacks, and the reverse. */
 
 import { must } from '../../base/pure/assert.ts';
 import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
-import { isExternal } from '../../base/system/failures.ts';
-import { within } from '../../base/system/waiting.ts';
-import { digestIn } from '../../database/history/log-blocks.ts';
+import { isExternal, nullIf } from '../../base/system/failures.ts';
 import { Pace } from '../../database/history/pace.ts';
-import type { DatabaseRecord } from '../catalog/records.ts';
+import {
+  type Ancestry,
+  ancestryOf,
+  ancestryUpTo,
+  contains,
+  EARLIER_RUNS_MAX,
+} from '../../database/state/runs.ts';
 import type { Parts } from '../control/parts.ts';
 import type { SurvivingCatalog } from '../databases/surviving-data.ts';
 import { openGroupsIn } from './catalog-changes.ts';
 import { catalogOrderOf } from './catalog-order.ts';
-import { digestInArchive } from './digests.ts';
 import { localLogOf } from './local-log.ts';
-import { type End, groupOf, keyOf, type Manifest } from './manifest.ts';
+import { ancestryInArchive, groupOf, keyOf, lastSpanOf, type Manifest } from './manifest.ts';
+import { ahead } from './objects.ts';
+import { isInHistory } from './older/digest-proof.ts';
+import type { ArchivedLog } from './older/digests.ts';
+import { knownPositionOf } from './positions.ts';
 import type { Reader } from './reader.ts';
 import { ArchiveAhead, type Sources } from './sources.ts';
 
 /** How many logs are compared at the same time. */
-const ASKING_MAX = 16;
+export const ASKING_MAX = 16;
 
-/** A database without a majority keeps the others out of the archive for at most this long. */
-const COMPARE_MS = 2500;
-
-/** The logs of a cluster, and an archive that has its id. */
+/** The logs of a cluster, and a branch whose groups have the same numbers. */
 export interface ComparedLogs {
   readonly parts: Parts;
   readonly sources: Sources;
   readonly reader: Reader;
+  /** The writer of the branch. */
   readonly cluster: ClusterId;
 }
 
-/** The last entry that the archive has of a group. */
-export interface ArchivedEnd {
+/** A group of which the archive has a state, and may still get entries. */
+export interface ArchivedEnd extends ArchivedLog {
   readonly group: GroupId;
-  readonly end: End;
 }
 
 /**
@@ -55,8 +59,9 @@ export function compareCatalog(manifest: Manifest, found: SurvivingCatalog): voi
 /** Returns the ends of the groups that may still get entries. The catalog may lack some. */
 export function openEndsIn({ reader: { manifest }, cluster }: ComparedLogs): ArchivedEnd[] {
   return openGroupsIn(manifest, cluster).flatMap((group) => {
-    const end = manifest.databases[keyOf(cluster, group)]?.spans.at(-1)?.end;
-    return end === undefined ? [] : { group, end };
+    const key = keyOf(cluster, group);
+    const archived = must(manifest.databases[key], () => `The manifest lacks ${key}`);
+    return archived.spans.length === 0 ? [] : { group, key, archived };
   });
 }
 
@@ -64,15 +69,12 @@ export function openEndsIn({ reader: { manifest }, cluster }: ComparedLogs): Arc
  * Whether a log must be compared before the first write. If this node's is not shorter than the
  * archive's, it was not set back, or has taken writes since.
  */
-export function isUrgent(parts: Parts, { group, end }: ArchivedEnd): boolean {
+export function isUrgent(parts: Parts, { group, archived }: ArchivedEnd): boolean {
   const local = localLogOf(parts, group);
-  return !('lastIndex' in local) || local.lastIndex < end.index;
+  return !('lastIndex' in local) || local.lastIndex < lastSpanOf(archived).end.index;
 }
 
-/**
- * Returns the logs that are left to compare, which wakes their groups. A log of the archive's
- * length stays asleep, unless this node's history shows another digest there.
- */
+/** Returns the ends that this node cannot show to be contained without waking their groups. */
 export async function doubtfulOf(
   parts: Parts,
   ends: readonly ArchivedEnd[],
@@ -81,77 +83,82 @@ export async function doubtfulOf(
   const doubtful: ArchivedEnd[] = [];
   for (const one of ends) {
     if (pace.isDue) await pace.pause();
-    if (!(await seemsSame(parts, one, pace).catch(falseIfFailed))) doubtful.push(one);
+    if (!(await isKnownToContain(parts, one).catch(nullIf(isExternal)))) doubtful.push(one);
   }
   return doubtful;
 }
 
 /**
- * Compares logs by their digests. Returns whether each is known to pass through its archived end.
+ * Calls `onContained` for each end that the cluster contains, and passes over groups that do not
+ * answer.
  *
- * @throws {ArchiveAhead} if one does not
+ * @throws {ArchiveAhead} if a group has answered, and is not known to contain its end
  */
 export async function compareLogs(
   logs: ComparedLogs,
-  ends: readonly ArchivedEnd[],
-): Promise<boolean> {
-  const waiting = ends.toReversed();
-  let passed = 0;
+  ends: Iterable<ArchivedEnd>,
+  onContained: (group: GroupId) => void,
+): Promise<void> {
+  const waiting = Iterator.from(ends);
   const work = async (): Promise<void> => {
-    for (let next = waiting.pop(); next !== undefined; next = waiting.pop())
-      if (await passesThrough(logs, next).catch(falseIfFailed)) passed++;
+    for (const end of waiting) {
+      const isContained = await containsEnd(logs, end).catch(nullIfUnanswered);
+      if (isContained === false) throw new ArchiveAhead('writes', end.group);
+      if (isContained === true) onContained(end.group);
+    }
   };
-  try {
-    const workers = Promise.all(Array.from({ length: ASKING_MAX }, work));
-    await within(logs.parts.clock, COMPARE_MS, workers);
-  } finally {
-    waiting.length = 0;
-  }
-  return passed === ends.length;
+  await Promise.all(Array.from({ length: ASKING_MAX }, work));
 }
 
-async function seemsSame(parts: Parts, { group, end }: ArchivedEnd, pace: Pace): Promise<boolean> {
-  const { history } = parts.node;
-  const local = localLogOf(parts, group);
-  if (!('lastIndex' in local) || local.lastIndex !== end.index) return false;
-  await history.learn(group, pace);
-  const own = digestIn(history.entries(group, end.index - 1), end.index);
-  return own === null || own === end.digest;
+/**
+ * Whether the cluster is known to have a change that the branch lacks. If it has none, the branch
+ * is merely ahead. `found` must be newer than the manifest.
+ */
+export async function hasOwnPast(logs: ComparedLogs, found: SurvivingCatalog): Promise<boolean> {
+  const order = catalogOrderOf(logs.reader.manifest, found);
+  if (order === 'node' || order === 'two pasts') return true;
+  const archived = logs.reader.manifest.databases;
+  const hasOwnWrites = async (group: GroupId): Promise<boolean> => {
+    const row = archived[keyOf(logs.cluster, group)];
+    if (row === undefined || row.spans.length === 0) return false;
+    const own = await logs.sources.position(group).catch(nullIf(isExternal));
+    if (own === null || own.runs.id === null) return false;
+    // A start writes entries that change no page, such as headers.
+    return isKnownToLack(ancestryInArchive(row), ancestryUpTo(ancestryOf(own), own.lastWrite));
+  };
+  for await (const has of ahead(found.catalog.databases.keys(), hasOwnWrites, ASKING_MAX))
+    if (has) return true;
+  return false;
 }
 
-async function passesThrough(logs: ComparedLogs, { group, end }: ArchivedEnd): Promise<boolean> {
-  const { databases, retired } = logs.parts.agent.catalog;
+async function isKnownToContain(parts: Parts, { group, archived }: ArchivedEnd): Promise<boolean> {
+  const known = await knownPositionOf(parts, group);
+  return known !== null && contains(ancestryOf(known), ancestryInArchive(archived));
+}
+
+async function containsEnd(logs: ComparedLogs, end: ArchivedEnd): Promise<boolean> {
+  const { parts, sources } = logs;
+  const { group, archived } = end;
+  const { databases, retired } = parts.agent.catalog;
+  if (await isKnownToContain(parts, end)) return true;
   const record = databases.get(group) ?? retired.get(group);
   if (record === undefined) return false;
-  // Another past has given the number to another group.
-  if (end.index < record.begins) throw new ArchiveAhead('writes', group);
-  const { rest, blocks } = await logs.sources.entries(group, end);
-  // A node gives this answer also if its log has ended before the archive's.
-  if (rest === 'ended' && blocks.length === 0) return await endsAlike(logs, record, end);
-  return rest !== 'gap';
+  // A chain that an operator has restarted may have lost entries.
+  if (record.settings.chain.restartEpoch) return true;
+  const own = record.endedMs === null ? await sources.position(group) : null;
+  if (own !== null && contains(ancestryOf(own), ancestryInArchive(archived))) return true;
+  return await isInHistory(logs, record, end);
 }
 
-/** Compares this node's history of an ended group at the last index that the archive has too. */
-async function endsAlike(
-  { parts, reader, cluster }: ComparedLogs,
-  { id: group, settings }: DatabaseRecord,
-  end: End,
-): Promise<boolean> {
-  const blocks = [...parts.node.history.entries(group, -1)];
-  const ownLast = blocks.reduce((last, { to }) => Math.max(last, to.index), 0);
-  const index = Math.min(end.index, ownLast);
-  const own = digestIn(blocks, index);
-  if (own === null) return false;
-  const key = keyOf(cluster, group);
-  const archived = must(reader.manifest.databases[key], () => `The manifest lacks ${key}`);
-  const other = await digestInArchive(reader, { key, archived }, index);
-  // A chain that an operator has restarted may have lost entries.
-  if (other === null || other === own || settings.chain.restartEpoch) return other === own;
-  throw new ArchiveAhead('writes', group);
+/** A full list says nothing about the runs that it has dropped. */
+function isKnownToLack(archived: Ancestry, own: Ancestry): boolean {
+  const oldestListed = archived.length > EARLIER_RUNS_MAX + 1 ? archived[1] : undefined;
+  const mayBeDropped = (own.at(-1)?.[1] ?? 0) <= (oldestListed?.[1] ?? -1);
+  return !mayBeDropped && !contains(archived, own);
 }
 
 /** The writer asks again, and reports the failure. */
-function falseIfFailed(error: unknown): false {
+function nullIfUnanswered(error: unknown): null {
   if (error instanceof ArchiveAhead || !isExternal(error)) throw error;
-  return false;
+  return null;
 }

@@ -4,13 +4,14 @@
  */
 
 import { AssertionError, must } from '../../base/pure/assert.ts';
-import { hasCode, messageOf } from '../../base/pure/errors.ts';
+import { messageOf } from '../../base/pure/errors.ts';
 import { LogLimit } from '../../base/pure/logger.ts';
 import { RetryPauses } from '../../base/pure/polling.ts';
 import { problemsOf } from '../../base/pure/problems/list.ts';
 import { isError } from '../../base/pure/realms.ts';
 import { sleep } from '../../base/system/waiting.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
+import { RUNS_FORMAT } from '../../database/state/entry.ts';
 import { isWitnessIn } from '../../replication/raft/config.ts';
 import { OVERDUE_MS, type WorkState } from '../background/reports.ts';
 import type { Scheduler } from '../background/scheduler.ts';
@@ -24,18 +25,22 @@ import {
 import { type Parts, STEP_MS } from '../control/parts.ts';
 import type { Shared } from './backlogs.ts';
 import { NeedsBlobFormat } from './blobs/upkeep.ts';
+import { accessToBranch } from './branches/folders.ts';
+import type { NoticeTimes } from './branches/notice.ts';
+import { ROOT } from './branches/records.ts';
 import type { CheckRate } from './checks.ts';
 import type { Access } from './encrypted-store.ts';
 import { ARCHIVE_FORMAT } from './keys.ts';
 import type { Compress, Output } from './objects.ts';
+import type { TakeoverWait } from './older/takeover-wait.ts';
 import { Outdated } from './outdated.ts';
 import { openOwnArchive } from './ownership.ts';
 import type { SetBackWatch } from './set-back.ts';
 import { ArchiveSharing } from './sharing.ts';
-import { Sources } from './sources.ts';
+import { ArchiveAhead, Sources } from './sources.ts';
 import { withDeadlines } from './store.ts';
 import { type LogPosition, takeOver } from './take-over.ts';
-import type { NoticeTimes, TakeoverNotice } from './takeover-notice.ts';
+import type { TakeoverWatch } from './takeover-watch.ts';
 import { TeamWatch } from './team-watch.ts';
 import { ArchiveWriter, type Outcome } from './writer.ts';
 
@@ -83,7 +88,7 @@ export interface ArchiverOptions extends Access, CheckRate {
   readonly retentionMs: number;
   readonly compress: Compress;
   readonly notice: NoticeTimes;
-  readonly takeover: TakeoverNotice;
+  readonly takeover: TakeoverWait;
 }
 
 /** What `/status` and the metrics say about the archive. */
@@ -110,13 +115,21 @@ export interface ArchiveStatus {
   readonly error: string | null;
 }
 
+/** What an `Archiver` needs of its node. */
+export interface ArchiverParts extends Watches, Pick<Shared, 'losses'> {
+  readonly scheduler: Scheduler;
+  readonly catalog: ReplicatedDatabase;
+}
+
+interface Watches {
+  readonly setBack: SetBackWatch;
+  readonly takeovers: TakeoverWatch;
+}
+
 /** Writes the archive while this node leads the catalog, and supplies the writer otherwise. */
 export class Archiver {
-  /** A replaceable callback for each time that the archive may have become another cluster's. */
-  checkTakeover: () => Promise<void> = () => Promise.resolve();
-  /** Must be set before `run`. */
-  setBack: SetBackWatch | null = null;
   readonly #options: ArchiverOptions;
+  #watches: Watches | null = null;
   #parts: Parts | null = null;
   #writer: ArchiveWriter | null = null;
   #teams: TeamWatch | null = null;
@@ -168,16 +181,18 @@ export class Archiver {
   }
 
   /** Runs until `signal` is aborted, and then uploads what is left. Never rejects. */
-  async run(scheduler: Scheduler, catalog: ReplicatedDatabase, signal: AbortSignal): Promise<void> {
+  async run(given: ArchiverParts, signal: AbortSignal): Promise<void> {
+    const { scheduler, catalog, setBack, takeovers } = given;
     const { parts } = scheduler;
     const { agent, clock } = parts;
     this.#parts = parts;
+    this.#watches = { setBack, takeovers };
     this.#sharing = new ArchiveSharing(parts, withDeadlines(this.#options.store, clock));
     scheduler.onWoken = (group) => this.#writer?.onWoken(group);
     const states = (): Iterable<WorkState> => this.#writer?.states() ?? [];
     scheduler.reports.sources.set('archive', { overdueMs: OVERDUE_MS, states });
     this.#queues = { ask: scheduler.addQueue(ASKING_MAX), copy: scheduler.addQueue(COPYING_MAX) };
-    const shared = this.#share(parts, this.#queues);
+    const shared = this.#share(parts, this.#queues, given);
     let isRefused = false;
     const pauses = new RetryPauses(PAUSES);
     while (!signal.aborted && !agent.isStopped) {
@@ -187,9 +202,11 @@ export class Archiver {
         pauses.reset();
         isRefused = false;
       } catch (error) {
-        if ((await this.setBack?.onFailure(error)) === true) this.#dropWriter();
-        if (hasCode(error, 'wrong-cluster')) await this.checkTakeover();
-        const isOutdated = error instanceof Outdated;
+        // A writer that meets entries of another past has the archive compared anew.
+        const hasMetOther = error instanceof ArchiveAhead && this.#writer !== null;
+        if (hasMetOther) setBack.onDifference(error);
+        else setBack.onFailure(error);
+        const isOutdated = error instanceof Outdated || hasMetOther;
         if (isOutdated) this.#dropWriter();
         // An earlier attempt, or the previous leader, may have written the object after all.
         const isUsual = isOutdated && pauses.failures === 0 && this.#displacements.failures === 0;
@@ -204,7 +221,7 @@ export class Archiver {
       await this.#finish(shared, catalog).catch((error: unknown) => this.#fail(error));
     // An idle writer notices a takeover late, and its next process would not know that it ran.
     if (parts.node.isLeader && !agent.isStopped)
-      await this.checkTakeover().catch((error: unknown) => this.#fail(error));
+      await takeovers.check().catch((error: unknown) => this.#fail(error));
   }
 
   get #past(): Pick<ArchiveStatus, 'passAgeMs' | 'restoreLosses'> {
@@ -216,6 +233,10 @@ export class Archiver {
       ...(passedMs !== null && { passAgeMs: Math.max(0, Math.round(nowMs - passedMs)) }),
       ...(restoreLosses.length > 0 && { restoreLosses }),
     };
+  }
+
+  get #setBack(): SetBackWatch {
+    return must(this.#watches, () => 'The archiver does not run').setBack;
   }
 
   get #nowMs(): number {
@@ -246,12 +267,12 @@ export class Archiver {
       // A witness without an archive does not know that it is in the way.
       if (isWitnessIn(node.host.config, catalog.leader()?.id))
         await catalog.transferLeadership(null, STEP_MS);
-      return this.setBack?.isAwaited === true ? FIRST_LOOK_MS : LOOK_MS;
+      return this.#setBack.isAwaited ? FIRST_LOOK_MS : LOOK_MS;
     }
     this.#teams ??= new TeamWatch(shared.parts);
     await this.#teams.look();
     const outcome = await this.#turn(shared, catalog, startedAt >= this.#writeAt);
-    if (this.#writer !== null) this.#sharing?.check(this.#writer.number);
+    if (this.#writer !== null) this.#sharing?.check(this.#writer);
     if (outcome === 'full') return 0;
     if (outcome === 'written') this.#writeAt = startedAt + WRITE_MS;
     const untilWriteMs = this.#writeAt - clock.now();
@@ -272,20 +293,23 @@ export class Archiver {
   async #turn(shared: Shared, catalog: ReplicatedDatabase, mayWrite: boolean): Promise<Outcome> {
     const { clock, node } = shared.parts;
     this.#stuckSince = Math.min(this.#stuckSince, clock.now());
+    if (node.host.leastFormat >= RUNS_FORMAT) this.#format = ARCHIVE_FORMAT.branches;
+    if ((this.#writer?.output.store.keys.format ?? Infinity) < this.#format) this.#dropWriter();
     const writer = this.#writer ?? (await this.#begin(shared, catalog));
     this.#writer = writer;
     // Reading the archive may have taken long.
     if (!node.isLeader) return 'idle';
     const outcome = await writer.turn(mayWrite).catch((error: unknown): Outcome => {
       if (!(error instanceof NeedsBlobFormat)) throw error;
-      this.#format = ARCHIVE_FORMAT.blobs;
+      this.#format = Math.max(this.#format, ARCHIVE_FORMAT.blobs);
       this.#dropWriter();
       return 'full';
     });
     if (this.#writer === writer) this.#stuckSince = Infinity;
     if (writer.isEstablished) this.#displacements.reset();
     if (writer.isWhole) this.#loss = null;
-    if (writer.isWhole) this.setBack?.onArchiveWhole();
+    if (writer.isWhole) this.#setBack.onArchiveWhole();
+    if (writer.hasBegun) await this.#setBack.onWritten();
     return outcome;
   }
 
@@ -297,7 +321,7 @@ export class Archiver {
     const isLeading = (): boolean => node.isLeader && catalog.status().term === term;
     const store = withDeadlines(this.#options.store, clock);
     const format = this.#format;
-    const setBack = must(this.setBack, () => 'The archiver has no SetBackWatch');
+    const { setBack, takeovers } = must(this.#watches, () => 'The archiver does not run');
     const taken = await takeOver(parts, {
       ...this.#options,
       format,
@@ -305,11 +329,14 @@ export class Archiver {
       cluster,
       isLeading,
       onLoss,
+      sources,
       left: this.#left,
+      onFork: () => setBack.onFork(),
+      outlives: (successor) => takeovers.outlives(successor),
       compare: (reader, notes, isChanged) => setBack.compare(reader, notes, { sources, isChanged }),
     });
-    const owner = taken.log.manifest.cluster;
-    if (owner !== null && owner !== cluster) node.host.identity.onTakeover();
+    if (taken.plan !== null && taken.plan.fork.reason !== 'divergence')
+      node.host.identity.onTakeover();
     this.#notes = await readNotes(parts.table);
     const start = startIn(this.#notes);
     const dueSince = this.#stuckSince;
@@ -325,25 +352,27 @@ export class Archiver {
     this.#queues?.copy.clear();
   }
 
-  #share(parts: Parts, queues: Shared['queues']): Shared {
+  #share(parts: Parts, queues: Shared['queues'], { losses, setBack }: ArchiverParts): Shared {
     const { compress, keys } = this.#options;
     const { random, clock } = parts;
     const access = { store: withDeadlines(this.#options.store, clock), keys };
     const output = async (): Promise<Output> => {
       if (this.#writer !== null) return this.#writer.output;
-      const store = await openOwnArchive(access, keysIn(await readNotes(parts.table)));
+      const copy = keysIn(await readNotes(parts.table));
+      const store = await openOwnArchive(accessToBranch(access, copy?.branch ?? ROOT), copy);
       return { store, random, compress };
     };
     return {
       parts,
       sources: new Sources(parts, output),
       queues,
+      losses,
       onFailure: (error) => {
         // The next turn of the writer throws the same error.
         if (!(error instanceof Outdated)) this.#fail(error);
       },
       onGap: () => this.#onInterruption(parts, 'gaps'),
-      onGapAfter: (database, end) => this.setBack?.onGapAfter(database, end),
+      isContained: (group) => setBack.isContained(group),
       onLoss: (reason) => this.#onLoss(parts, reason),
     };
   }

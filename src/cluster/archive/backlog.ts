@@ -3,8 +3,8 @@
 import { must } from '../../base/pure/assert.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
-import type { Archived, Base, End, Span } from './manifest.ts';
-import type { BaseAt, Entries } from './sources.ts';
+import type { Archived, End, Span } from './manifest.ts';
+import type { BaseAt, Entries, UploadedBase } from './sources.ts';
 
 /** A base is renewed when the entries after it exceed this, and the size of the database. */
 export const SPAN_BYTES = 268_435_456;
@@ -35,7 +35,7 @@ export type BaseState =
   | {
       readonly kind: 'uploaded';
       readonly begunMs: number;
-      readonly base: Base;
+      readonly base: UploadedBase;
       /** Set if the base is a state within the last span. */
       readonly renews: Renewal | null;
     }
@@ -121,7 +121,7 @@ export function isWorn({ spans, endedMs }: Archived, wornMs: number): boolean {
 
 /** Returns the span of a new base. It takes over the entries that arrived during its upload. */
 export function spanOf(
-  { base, renews }: Extract<BaseState, { kind: 'uploaded' }>,
+  { base: { runs: _runs, ...base }, renews }: Extract<BaseState, { kind: 'uploaded' }>,
   { spans }: Archived,
   addedMs: number,
 ): Span {

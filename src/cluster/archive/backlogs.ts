@@ -7,10 +7,12 @@ import { assert, must, unreachable } from '../../base/pure/assert.ts';
 import { hasCode, messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { momentText } from '../../database/history/moment.ts';
+import { hasRuns, NO_RUNS } from '../../database/state/runs.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { metadataVolumeOf } from '../../sqlite/request/database-settings.ts';
 import type { WorkState } from '../background/reports.ts';
 import type { TaskQueue } from '../background/task-queue.ts';
+import type { Losses } from '../control/losses.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
 import {
   type BaseState,
@@ -24,7 +26,15 @@ import {
 import { withNamedBlobs } from './blobs/entry-blobs.ts';
 import { type ArchiveBlobUpkeep, NeedsBlobFormat } from './blobs/upkeep.ts';
 import { localLogOf } from './local-log.ts';
-import { type Archived, type End, groupOf, lastSpanOf, type Manifest } from './manifest.ts';
+import {
+  type Archived,
+  type End,
+  groupOf,
+  lastSpanOf,
+  type Manifest,
+  runsAfterEnd,
+} from './manifest.ts';
+import { Outdated } from './outdated.ts';
 import { type BaseAt, type Entries, entriesAfter, type Sources } from './sources.ts';
 
 /** The pauses after a question without news, after failures, and after a renewal without a base. */
@@ -37,18 +47,19 @@ const RENEW_AGAIN_MS = 60_000;
 export interface Shared {
   readonly parts: Parts;
   readonly sources: Sources;
+  readonly losses: Pick<Losses, 'send'>;
   /** The scheduler's queues. Tasks of an earlier writer may still run in them. */
   readonly queues: Readonly<Record<'ask' | 'copy', TaskQueue>>;
   readonly onGap: () => void;
-  /** Called for a gap that follows the archive's last entry of a database. */
-  readonly onGapAfter: (database: string, end: End) => void;
+  /** Whether the cluster is known to have had all that the archive has of a group. */
+  readonly isContained: (group: GroupId) => boolean;
   readonly onLoss: (reason: string) => void;
   readonly onFailure: (error: unknown) => void;
 }
 
 /** What the next log object says about a group. */
 export interface Addition {
-  readonly change: Partial<Pick<Archived, 'spans' | 'ending'>> | null;
+  readonly change: Partial<Pick<Archived, 'spans' | 'ending' | 'runs'>> | null;
   readonly entries: Entries | null;
   /** Whether the next log object should follow at once. */
   readonly hasMore: boolean;
@@ -78,7 +89,7 @@ interface Followed {
 
 /** The backlogs of all groups, for as long as this node writes the archive. */
 export class Backlogs {
-  /** Set if the archive has foreign entries, or too old a format. Nothing may be written then. */
+  /** Set if the archive may have foreign entries, or has too old a format. It stops the writer. */
   refusal: QuorliteError | null = null;
   readonly #shared: Shared;
   readonly #manifest: Manifest;
@@ -253,11 +264,16 @@ export class Backlogs {
   }
 
   #noteGap(followed: Followed, database: string, after: End): void {
-    const { parts, onGap, onGapAfter } = this.#shared;
+    const { parts, onGap, isContained } = this.#shared;
+    // A new base would hide that the disks were set back.
+    if (!isContained(followed.group)) {
+      this.refusal ??= new Outdated('moved', `${database} has yet to be compared with it`);
+      followed.entries = { kind: 'asking' };
+      return;
+    }
     followed.entries = { kind: 'gap' };
     if (this.#isErased(followed)) return;
     onGap();
-    onGapAfter(database, after);
     const text = 'The archive has a gap: no node has the next entries. It gets a new copy';
     parts.logger.warn?.(text, { database, after: momentText(after) });
   }
@@ -409,7 +425,8 @@ export class Backlogs {
     const { group } = followed;
     const recorder = must(machines.get(group)?.recorder, () => `Group ${group} is not awake`);
     recorder.flush();
-    const entries = entriesAfter(history, group, lastSpanOf(archived).end, recorder.last);
+    const found = entriesAfter(history, group, lastSpanOf(archived).end, recorder.last);
+    const entries = { ...found, runs: recorder.last.runs };
     if (entries.rest === 'gap' || entries.rest === 'other')
       followed.entries = { kind: 'unchecked', askAt: 0 };
     return this.#awaitsBlobs(followed, archived.name, entries) ? null : entries;
@@ -427,7 +444,9 @@ export class Backlogs {
       return { change: { ending: 'lost' }, entries: null, hasMore: false, confirm };
     assert(base.kind === 'uploaded', () => `The base of ${followed.key} is ${base.kind}`);
     const added = spanOf(base, archived, Math.floor(this.#shared.parts.clock.calendar()));
-    const change = { spans: [...archived.spans, added] };
+    const spans = [...archived.spans, added];
+    const runs = base.renews === null ? runsAfterEnd(archived, base.base.runs) : NO_RUNS;
+    const change = hasRuns(runs) ? { spans, runs } : { spans };
     return { change, entries: null, hasMore: true, confirm };
   }
 }

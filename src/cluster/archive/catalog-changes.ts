@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 
 import { must } from '../../base/pure/assert.ts';
 import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
+import type { Ancestry } from '../../database/state/runs.ts';
 import type { Start } from '../catalog/archive-notes.ts';
 import type { NameRow } from '../catalog/name-rows.ts';
 import type { Catalog, DatabaseRecord } from '../catalog/records.ts';
@@ -16,7 +17,7 @@ import { ArchiveAhead } from './sources.ts';
 const RENAMES_MAX = 1000;
 
 /** What a log object says about the catalog. */
-export type CatalogChange = Pick<Step, 'users' | 'appVersion' | 'clocks' | 'follows'> & {
+export type CatalogChange = Pick<Step, 'users' | 'appVersion' | 'clocks'> & {
   readonly databases: Readonly<Record<string, Archived>>;
 };
 
@@ -30,8 +31,10 @@ export interface Goal {
   readonly names: ReadonlyMap<GroupId, readonly NameRow[]>;
   /** Which of those groups are the metadata of a left-out volume. */
   readonly leftOut: Pick<ReadonlySet<GroupId>, 'has'>;
-  /** Set if this cluster took the place of an earlier one. */
+  /** Set if the branch, or a log that release 0.8 has taken over, continues an earlier past. */
   readonly start: Start | null;
+  /** The states of the groups with which a new branch begins. */
+  readonly inherited: ReadonlyMap<GroupId, Ancestry>;
   /** The time of the next log object. */
   readonly timeMs: number;
   /** Whether a stamp is before the retention. */
@@ -44,17 +47,10 @@ export interface Goal {
  * @throws {QuorliteError} `wrong-cluster` if it has a database that the catalog never had
  */
 export function changeTo(manifest: Manifest, goal: Goal): CatalogChange {
-  const { cluster, catalog, matched, timeMs } = goal;
+  const { cluster, catalog, matched, start } = goal;
   if (catalog === matched) return { databases: {} };
   const databases: Record<string, Archived> = {};
-  const isOwn = manifest.cluster === cluster;
-  const follows = isOwn ? null : manifest.cluster;
-  // What ended before a takeover is in the archive under the earlier cluster.
-  const takeover: Start = {
-    sinceMs: follows === null ? manifest.takenMs : timeMs,
-    lastRow: Infinity,
-  };
-  const start = follows !== null || manifest.takenMs > 0 ? (goal.start ?? takeover) : null;
+  // What has ended before the start is in an earlier branch, or under an earlier cluster.
   const startMs = start?.sinceMs ?? null;
   for (const key of keysToCompare(manifest, goal)) {
     const known = manifest.databases[key];
@@ -67,13 +63,11 @@ export function changeTo(manifest: Manifest, goal: Goal): CatalogChange {
         (stampMs < (startMs ?? 0) && isInherited(goal.names.get(group)?.at(-1), start));
       if (known === undefined && endedMs !== null && (isEarlier(endedMs) || goal.isOld(endedMs)))
         continue;
-      const archived = describe(record, known, { ...goal, start });
+      const archived = describe(record, known, goal);
       if (!isDeepStrictEqual(archived, known)) databases[key] = archived;
     } else if (known?.ending === null) {
-      if (isOwn && group > catalog.newestId) throw new ArchiveAhead('databases', null);
-      databases[key] = isOwn
-        ? describeGone(known, goal.names.get(group) ?? [], { ...goal, start })
-        : describeLeft(known, startMs ?? timeMs);
+      if (group > catalog.newestId) throw new ArchiveAhead('databases', null);
+      databases[key] = describeGone(known, goal.names.get(group) ?? [], goal);
     }
   }
   const users = catalog.users === matched?.users ? null : [...catalog.users.entries()];
@@ -86,7 +80,6 @@ export function changeTo(manifest: Manifest, goal: Goal): CatalogChange {
     ...(appVersion === (manifest.appVersion ?? null) ? {} : { appVersion }),
     ...(clocks.length === 0 ? {} : { clocks: Object.fromEntries(clocks) }),
     ...(users === null || isDeepStrictEqual(users, manifest.users) ? {} : { users }),
-    ...(follows === null ? {} : { follows }),
   };
 }
 
@@ -136,7 +129,9 @@ function describe(record: DatabaseRecord, known: Archived | undefined, goal: Goa
   const rows = goal.names.get(record.id) ?? [];
   const names = namesOf(before, { name, rows }, startOf(known, goal));
   const settings = settingsAnew(record);
-  const described = { ...before, ...names, name, lineage, begins, endedMs, settings };
+  const inherited = names.namedMs === goal.start?.sinceMs && goal.inherited.get(record.id);
+  const facts = { name, lineage, begins, endedMs, settings, ...(inherited && { inherited }) };
+  const described = { ...before, ...names, ...facts };
   return goal.leftOut.has(record.id) ? { ...described, isLeftOut: true } : described;
 }
 
@@ -146,12 +141,6 @@ function describeGone(known: Archived, rows: readonly NameRow[], goal: Goal): Ar
   const names = namesOf(known, { name, rows }, startOf(known, goal));
   const endedMs = known.endedMs ?? until ?? goal.timeMs;
   return { ...known, ...names, name, endedMs, ending: 'lost' };
-}
-
-/** Ends a group of the earlier cluster. One that had not ended lasts until the takeover. */
-function describeLeft(known: Archived, takenMs: number): Archived {
-  if (known.endedMs !== null) return { ...known, ending: 'cut' };
-  return { ...known, endedMs: takenMs, ending: 'whole' };
 }
 
 /** A group that release 0.3 has archived may be younger than its cluster, but has no row. */

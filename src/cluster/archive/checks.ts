@@ -9,7 +9,6 @@ import { ArchiveScrubber } from './scrub/scrubber.ts';
 import { ObjectSizes } from './scrub/sizes.ts';
 import { isRefusedLog, unlisted } from './store-errors.ts';
 import type { TakenArchive } from './take-over.ts';
-import { type NoticeAccess, NoticeWatch } from './takeover-notice.ts';
 import { clean, type Findings, inspect } from './upkeep.ts';
 import { ReaderVerdict } from './verdict.ts';
 
@@ -61,7 +60,6 @@ export class Checks {
   problem: string | null = null;
   readonly scope: Scope;
   readonly scrubber: ArchiveScrubber;
-  readonly notices: NoticeWatch;
   readonly #shared: Shared;
   readonly #log: LogWriter;
   readonly #ownership: Ownership;
@@ -76,7 +74,7 @@ export class Checks {
   /** How many checks in a row have failed. */
   #failures = 0;
 
-  constructor(shared: Shared, { log, store }: TakenArchive, rate: CheckRate & NoticeAccess) {
+  constructor(shared: Shared, { log, store }: TakenArchive, rate: CheckRate) {
     this.#shared = shared;
     this.#log = log;
     this.#ownership = store.ownership;
@@ -84,7 +82,6 @@ export class Checks {
     this.#rate = rate;
     this.scope = shared.parts.scope.child();
     this.scrubber = new ArchiveScrubber(log, this.scope);
-    this.notices = new NoticeWatch(this.scope, log, rate);
     this.overdueAt = shared.parts.clock.now() + 2 * rate.checkMs + GRACE_MS;
     this.#ownership.onUnreadable = (name) => this.scrubber.suspect([name]);
     log.output.store.onUpload = (name, bytes) => this.#sizes.onUpload(name, bytes);

@@ -261,7 +261,8 @@ function lastStored(timeline: Timeline<Keyed>, last: Keyed): Keyed {
 function lackOf(timeline: Timeline<Keyed>, { holder, moment }: Resolved<Keyed>): string | null {
   const lineage = timeline.lineageOf(holder);
   // A database that was erased before its end was uploaded must not hold up all others.
-  if (lineage.at(-1)?.ending === 'lost' && spanAt(holder, moment) === null)
+  const last = lineage.at(-1);
+  if (last?.ending === 'lost' && last.endedMs !== null && spanAt(holder, moment) === null)
     return `the archive has ${periodsText(lineage)}`;
   const first = lineage[0] as Keyed;
   if (lastStored(timeline, holder).spans.length === 0)

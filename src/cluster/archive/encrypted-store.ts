@@ -35,6 +35,8 @@ export interface Access {
   readonly store: ArchiveStore;
   /** The operator's keys. Any of them opens the archive, and a writer changes it to the first. */
   readonly keys: readonly string[];
+  /** The URL as the user has given it. It may choose a branch for a reader. */
+  readonly url?: string;
 }
 
 /** The store answers, but has no archive. */

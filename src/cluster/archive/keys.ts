@@ -6,8 +6,11 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import { hexadecimal, type Random } from '../../base/pure/prng.ts';
 import { decrypt, encrypt } from './cipher.ts';
 
-/** An archive gets the second format before its first blob. Release 0.5 then refuses it. */
-export const ARCHIVE_FORMAT = { plain: 1, blobs: 2 } as const;
+/**
+ * An archive gets the second format before its first blob, and release 0.5 then refuses it. It gets
+ * the third when its cluster has runs, or before a branch begins. Release 0.8 refuses that.
+ */
+export const ARCHIVE_FORMAT = { plain: 1, blobs: 2, branches: 3 } as const;
 
 const KEY_BYTES = 32;
 
@@ -64,8 +67,7 @@ export function nextKeys(
   random: Random,
 ): string {
   const format = Math.max(wanted.format, old?.format ?? 0);
-  if (old?.isFirst === true)
-    return JSON.stringify({ ...parseKeysObject(old.name, old.text), format });
+  if (old?.isFirst === true) return withFormat(old.name, old.text, format);
   const id = old?.id ?? hexadecimal(random, 32);
   const added = Buffer.from(hexadecimal(random, 2 * KEY_BYTES), 'hex');
   const all = Buffer.concat([...(old?.dataKeys ?? []), added]);
@@ -73,6 +75,12 @@ export function nextKeys(
   const sealed = key === undefined ? null : encrypt(derive(key, id), [all], id, random);
   const keys = sealed && Buffer.concat(sealed).toString('base64');
   return JSON.stringify({ format, id, keys } satisfies KeysObject);
+}
+
+/** Returns an object with at least that format. It needs no key. @throws as `idOf` */
+export function withFormat(name: string, text: string, format: number): string {
+  const object = parseKeysObject(name, text);
+  return JSON.stringify({ ...object, format: Math.max(format, object.format) });
 }
 
 /** Returns the id in an object. @throws {QuorliteError} `corrupt`, `wrong-version` */
@@ -100,9 +108,9 @@ function idIn(text: string): string | undefined {
 
 function parseKeysObject(name: string, text: string): KeysObject {
   const [, format] = /^\{"format":(\d+),/.exec(text) ?? [];
-  if (Number(format) > ARCHIVE_FORMAT.blobs)
+  if (Number(format) > ARCHIVE_FORMAT.branches)
     throw new QuorliteError('wrong-version', 'a newer quorlite has written it');
-  if (/^\{"format":[12],"id":"[\da-f]{32}","keys":(?:null|"[\w+/=]+")\}$/.test(text))
+  if (/^\{"format":[123],"id":"[\da-f]{32}","keys":(?:null|"[\w+/=]+")\}$/.test(text))
     return JSON.parse(text) as KeysObject;
   throw new QuorliteError('corrupt', `the object ${name} is truncated or altered`);
 }

@@ -1,6 +1,9 @@
+import { isDeepStrictEqual } from 'node:util';
+
 import { assert, must } from '../../base/pure/assert.ts';
 import { ByteReader } from '../../base/pure/bytes.ts';
 import { decodeHead } from '../../database/history/block.ts';
+import { NO_RUNS, runsUpTo } from '../../database/state/runs.ts';
 import { numbered } from './encrypted-store.ts';
 import {
   advance,
@@ -12,6 +15,7 @@ import {
   type Part,
   type PlacedPart,
   type PlacedStep,
+  runsAfterEnd,
   type Step,
 } from './manifest.ts';
 import { encodeObject, type Output } from './objects.ts';
@@ -83,7 +87,8 @@ export class LogWriter {
       const range = { key, after: some.after.index, end: some.end };
       const encrypted = store.encrypt(some.blocks, labelOf(range), random);
       const bytes = encrypted.reduce((sum, { length }) => sum + length, 0);
-      parts.push({ ...range, ...(some.blobs && { blobs: some.blobs }), offset, bytes });
+      const optional = { ...this.#newRuns(key, some), ...(some.blobs && { blobs: some.blobs }) };
+      parts.push({ ...range, ...optional, offset, bytes });
       bodies.push(encrypted);
       offset += bytes;
     }
@@ -160,6 +165,14 @@ export class LogWriter {
     if (this.#lastStep?.[0].number !== this.manifest.number) return {};
     const [{ previous: _, ...step }, end] = this.#lastStep;
     return { previous: [step, end] };
+  }
+
+  /** Empty if the entries begin no run. */
+  #newRuns(key: string, entries: Entries): Pick<Part, 'runs'> {
+    const archived = must(this.manifest.databases[key], () => `The manifest lacks ${key}`);
+    const runs = runsAfterEnd(archived, entries.runs && runsUpTo(entries.runs, entries.end.index));
+    const known = archived.runs ?? NO_RUNS;
+    return runs === known || isDeepStrictEqual(runs, known) ? {} : { runs };
   }
 
   /** Asserts that blocks lead from the end of a group's last span to a later one, without a gap. */

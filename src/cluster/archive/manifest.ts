@@ -9,11 +9,19 @@ import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
 import type { Readings } from '../../base/pure/readings.ts';
 import type { BlobRef } from '../../database/blobs/format.ts';
 import type { Point } from '../../database/history/block.ts';
+import {
+  type Ancestry,
+  ancestryOf,
+  NO_RUNS,
+  type Runs,
+  runsAfter,
+} from '../../database/state/runs.ts';
 import { PREDECESSORS_MAX } from '../../replication/journal/lineage.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
 import type { Holder } from '../history/timeline.ts';
+import type { Closings, Fork } from './branches/records.ts';
 
-/** The last entry of a run of entries. */
+/** The last of some entries. */
 export type End = Omit<Point, 'settings'>;
 
 /** A complete copy of a database, in the objects `base/ID-N`. */
@@ -52,6 +60,10 @@ export interface Archived extends Omit<Holder, 'namedMs' | 'order' | 'isReplaced
   /** Set for the metadata of a volume whose files may be of different times; see `left-out.ts`. */
   readonly isLeftOut?: true;
   readonly spans: readonly Span[];
+  /** The runs at the end of the last span. Release 0.8 does not write them. */
+  readonly runs?: Runs;
+  /** The state of a group that its cluster has had since before the branch began. */
+  readonly inherited?: Ancestry;
   /**
    * Null while entries may follow. `lost` if the last entries of an ended group were not found, and
    * `cut` if its cluster was lost before it had looked for them.
@@ -73,11 +85,14 @@ export interface Manifest {
   number: number;
   /** When that object was written. */
   timeMs: number;
-  /** The cluster that writes, and when it took the archive over from another one, or 0. */
+  /** The cluster that writes, and when it took the place of another one, or 0. */
   cluster: ClusterId | null;
   takenMs: number;
-  /** The last clusters from which the archive was taken over, and when. Release 0.7 adds none. */
+  /** The last clusters from which release 0.8 has taken this log over, and when. */
   replaced?: readonly { readonly cluster: ClusterId; readonly atMs: number }[];
+  /** Where the branch begins. The first writer of a place has none. */
+  fork?: Fork;
+  closed?: Closings;
   /** The JSON document of each user. */
   users: readonly (readonly [name: string, document: string])[];
   /** The version of the application that has started last. Release 0.7 does not write it. */
@@ -106,6 +121,8 @@ export interface Part {
   /** The log index that the archive had reached before. */
   readonly after: number;
   readonly end: End;
+  /** The runs at `end`, if they are not those at `after`. */
+  readonly runs?: Runs;
   /** The blobs to which the entries append, if any. */
   readonly blobs?: readonly BlobRef[];
   /** The place in the object, counted from the end of its header. */
@@ -120,8 +137,11 @@ export interface Step {
   /** The time of the object before. Release 0.3 does not write it. */
   readonly afterMs?: number;
   readonly cluster: ClusterId;
-  /** The cluster from which this object takes the archive over. */
+  /** The cluster from which this object takes the log over. Only releases up to 0.8 do that. */
   readonly follows?: ClusterId;
+  /** Set in the first object of a branch. `takenMs` is for the manifest. */
+  readonly fork?: Fork & Pick<Manifest, 'takenMs'>;
+  readonly closed?: Closings;
   readonly users?: Manifest['users'];
   readonly appVersion?: string | null;
   readonly mark?: FactsMark;
@@ -179,6 +199,21 @@ export function lastSpanOf({ name, spans }: Archived): Span {
   return must(spans.at(-1), () => `The archive has no base of ${name}`);
 }
 
+/** Returns the ancestry of the last state that the archive has of a group. */
+export function ancestryInArchive({
+  spans,
+  runs = NO_RUNS,
+}: Pick<Archived, 'spans' | 'runs'>): Ancestry {
+  const end = spans.at(-1)?.end;
+  return end === undefined ? [] : ancestryOf({ ...end, runs });
+}
+
+/** Returns the runs after further entries of a group, which a node may not have `told`. */
+export function runsAfterEnd(archived: Archived, told: Runs | undefined): Runs {
+  const { runs = NO_RUNS } = archived;
+  return told ?? (runs.id === null ? runs : runsAfter(ancestryInArchive(archived), null));
+}
+
 /** Returns `number`, or the first log object after the skipped numbers that include it. */
 export function unskipped({ skipped = [] }: Pick<Manifest, 'skipped'>, number: number): number {
   const skip = skipped.find(({ after, through }) => after < number && number <= through);
@@ -220,6 +255,11 @@ export function advance(manifest: Manifest, step: Step): void {
   if (step.appVersion !== undefined) manifest.appVersion = step.appVersion;
   if (step.mark !== undefined)
     manifest.marks = [...(manifest.marks ?? []), step.mark].slice(-MARKS_MAX);
+  if (step.closed !== undefined) manifest.closed = step.closed;
+  if (step.fork !== undefined) {
+    const { takenMs, ...fork } = step.fork;
+    Object.assign(manifest, { takenMs, fork });
+  }
   if (follows !== undefined) {
     const replaced = [...(manifest.replaced ?? []), { cluster: follows, atMs: timeMs }];
     manifest.replaced = replaced.slice(-PREDECESSORS_MAX);
@@ -228,7 +268,7 @@ export function advance(manifest: Manifest, step: Step): void {
   for (const [key, archived] of Object.entries(step.databases))
     if (archived === null) Reflect.deleteProperty(databases, key);
     else databases[key] = archived;
-  for (const { key, end, bytes } of parts) {
+  for (const { key, end, bytes, runs } of parts) {
     const archived = must(databases[key], () => `The manifest lacks ${key}`);
     const span = lastSpanOf(archived);
     const log = { first: number, sinceMs: timeMs, ...span.log, last: number };
@@ -236,7 +276,7 @@ export function advance(manifest: Manifest, step: Step): void {
       ...archived.spans.slice(0, -1),
       { ...span, end, log, bytes: span.bytes + bytes },
     ];
-    databases[key] = { ...archived, spans };
+    databases[key] = { ...archived, spans, ...(runs && { runs }) };
   }
 }
 

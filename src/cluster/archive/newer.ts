@@ -12,15 +12,23 @@ import {
   type SurvivedLog,
 } from '../catalog/survived.ts';
 import { volumeOf } from '../catalog/volume-rules.ts';
+import type { LogPoint } from '../databases/recovery-plan.ts';
 import type { SurvivingCatalog } from '../databases/surviving-data.ts';
 import { catalogOrderOf } from './catalog-order.ts';
-import { type Archived, type End, groupOf, keyOf, lastWritten, type Manifest } from './manifest.ts';
+import {
+  ancestryInArchive,
+  type Archived,
+  groupOf,
+  keyOf,
+  lastWritten,
+  type Manifest,
+} from './manifest.ts';
 
 /** A group that the survivor's cluster has archived. */
 export type ArchivedGroup = Archived & { readonly id: GroupId };
 
-/** Whether a survivor's log of a group is known to pass through a state, by its digest. */
-export type HasState = (group: GroupId, state: Pick<End, 'index' | 'digest'>) => boolean;
+/** Whether a survivor's log of a group is known to contain a state. */
+export type HasState = (group: GroupId, state: LogPoint) => boolean;
 
 /** Which side has the later names, settings and users. With `two pasts`, either may. */
 export type LaterCatalog = 'node' | 'archive' | 'two pasts';
@@ -118,7 +126,13 @@ export function lineagesIn(
   return Map.groupBy(groups, ({ lineage }) => groupOf(lineage));
 }
 
-function lacksState({ survived, hasState }: ComparedNode, id: GroupId, end: End): boolean {
+/** Returns the last state that the archive has of a group, if it has any. */
+export function lastPointOf(archived: Archived | undefined): LogPoint | undefined {
+  const end = archived?.spans.at(-1)?.end;
+  return archived && end && { ...end, run: ancestryInArchive(archived).at(-1) };
+}
+
+function lacksState({ survived, hasState }: ComparedNode, id: GroupId, end: LogPoint): boolean {
   const own = survived.logs[id];
   // The survivor may have ended the group in another past, so only its history proves anything.
   if (own === undefined) return id > survived.newestId || !hasState(id, end);
@@ -148,7 +162,7 @@ function changeOf(
   const last = must(groups.at(-1), () => 'A lineage is empty');
   if (last.endedMs !== null) return own !== undefined && own.id <= last.id ? 'drop' : null;
   const stored = groups.findLast(({ spans }) => spans.length > 0);
-  const end = stored?.spans.at(-1)?.end;
+  const end = lastPointOf(stored);
   if (stored === undefined || end === undefined) return null;
   // Even content that a load has replaced is better than none.
   return own?.hasCopy === false || lacksState(node, stored.id, end) ? 'writes' : null;

@@ -7,12 +7,13 @@ import { BucketStore } from '../objects/bucket-store.ts';
 import { DirectoryStore } from '../objects/directory-store.ts';
 import type { BucketPlace } from '../objects/places.ts';
 import { ENDPOINT_FORM, parseEndpoint, withVariables } from '../objects/s3-service.ts';
+import { BRANCH_PARAMETER, branchIn } from './branches/folders.ts';
 import type { ArchiveStore } from './store.ts';
 
 /** How often each request to a bucket is sent. The pauses in between add up to 3 s. */
 const ATTEMPTS = 6;
 
-const PARAMETERS = ['endpoint', 'region', 'force_path_style'];
+const PARAMETERS = ['endpoint', 'region', 'force_path_style', BRANCH_PARAMETER];
 
 /** Opens `file:///DIRECTORY` or `s3://BUCKET/PREFIX`. @throws {QuorliteError} `configuration` */
 export function openStore(
@@ -25,6 +26,7 @@ export function openStore(
     throw refusal(
       'it must not contain credentials. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY',
     );
+  branchIn(text);
   if (url?.protocol === 'file:' && url.host === '') {
     const directory = fileURLToPath(url);
     const place = `file://${directory}`;

@@ -1,13 +1,15 @@
+import { must } from '../../base/pure/assert.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { nullIf } from '../../base/system/failures.ts';
 import type { BlobRef } from '../../database/blobs/format.ts';
-import { decodeHead } from '../../database/history/block.ts';
+import { decodeHead, encodeEntries, entriesOf } from '../../database/history/block.ts';
 import { ArchivedBlobs } from './blobs/archived-blobs.ts';
 import { readBlobList } from './blobs/base-blobs.ts';
 import { type EncryptedStore, numbered } from './encrypted-store.ts';
 import { findLastLogObject, findSummaries } from './log-end.ts';
 import {
   advance,
+  type Archived,
   emptyManifest,
   type End,
   labelOf,
@@ -30,7 +32,13 @@ const UNREADABLE_MAX = 16;
 /** The headers of log objects that have been read, by number. */
 export type KnownSteps = Map<number, PlacedStep>;
 
-/** The newest state of an archive, and the way to its entries. */
+/** A group of another branch, whose spans stand in for those that this branch lacks. */
+export interface Lender {
+  readonly reader: Reader;
+  readonly key: string;
+}
+
+/** The newest state of one branch of an archive, and the way to its entries. */
 export class Reader {
   readonly store: EncryptedStore;
   readonly blobs: ArchivedBlobs;
@@ -49,6 +57,8 @@ export class Reader {
   readonly warnings: string[] = [];
   /** The summaries and log objects that were missing or damaged. */
   readonly unread: Set<string> = new Set();
+  /** By the ids of the spans that `branches/borrow.ts` has put into `manifest`. */
+  readonly lenders: Map<string, Lender> = new Map();
   readonly #known: KnownSteps | null;
   #summaries: number[] = [];
 
@@ -78,12 +88,26 @@ export class Reader {
     return this.damage !== null && this.newest > this.manifest.number + 1;
   }
 
+  /** Returns the branch that has the objects of a span. */
+  holderOf({ id }: Pick<Span, 'id'>): Reader {
+    return this.lenders.get(id)?.reader ?? this;
+  }
+
+  /** Returns the blobs of the branch that has the spans of a volume's metadata. */
+  blobsOfGroup({ spans }: Pick<Archived, 'spans'>): ArchivedBlobs {
+    const span = spans.at(-1);
+    return (span === undefined ? this : this.holderOf(span)).blobs;
+  }
+
   /** Yields the blocks of a span that follow an index. @throws {QuorliteError} `corrupt`, `disk` */
   async *blocks(
     key: string,
     span: Span,
     index: number = span.point.index,
   ): AsyncGenerator<Uint8Array> {
+    const lender = this.lenders.get(span.id);
+    if (lender !== undefined)
+      return yield* blocksUpTo(span.end, lender.reader.blocks(lender.key, span, index));
     const parts = this.#parts(key, { ...span, point: { ...span.point, index } });
     for await (const blocks of ahead(parts, (part) => this.#read(part))) yield* splitBlocks(blocks);
   }
@@ -262,6 +286,23 @@ export function* splitBlocks(blocks: Uint8Array): Generator<Uint8Array> {
 export function damageOf(error: unknown): string {
   if (error instanceof QuorliteError && error.code === 'corrupt') return messageOf(error);
   throw error;
+}
+
+/** The lender may have later entries, which belong to another past. */
+async function* blocksUpTo(
+  end: End,
+  blocks: AsyncIterable<Uint8Array>,
+): AsyncGenerator<Uint8Array> {
+  for await (const block of blocks) {
+    const { from, to } = must(decodeHead(block), () => 'A block has no header');
+    if (from.index >= end.index) return;
+    if (to.index <= end.index) yield block;
+    else {
+      const entries = entriesOf(block).filter(({ index }) => index <= end.index);
+      yield encodeEntries(from, { ...end, settings: 0 }, entries);
+    }
+    if (to.index >= end.index) return;
+  }
 }
 
 function* range(first: number, last: number): Generator<number> {

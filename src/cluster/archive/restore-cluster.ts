@@ -36,13 +36,17 @@ import type { ClusterParts } from '../databases/cluster-parts.ts';
 import { makePages } from '../history/local-history.ts';
 import { publish } from '../history/publish.ts';
 import { takeAppVersion } from './app-version.ts';
+import type { ArchivedBlobs } from './blobs/archived-blobs.ts';
+import { Archive } from './branches/archive.ts';
+import { readerOf } from './branches/read.ts';
+import type { BranchId } from './branches/records.ts';
 import { type ClusterChoice, momentBeforeDamage } from './choose.ts';
 import { type Access, NoArchive } from './encrypted-store.ts';
-import { lastWritten } from './manifest.ts';
+import { lastWritten, type Manifest } from './manifest.ts';
 import type { Reader } from './reader.ts';
 import { isVolumeFile, rebuildIntact, refusalOfLosses } from './restore-consent.ts';
 import { reportRestoreLoss } from './restore-losses.ts';
-import { type ArchiveSource, explained, openArchive } from './restore.ts';
+import { type ArchiveSource, explained, readingArchive } from './restore.ts';
 
 const LOOK_MS = 50;
 
@@ -79,14 +83,17 @@ export interface VolumeRestoreSteps {
   ) => Promise<ClusterChoice>;
   readonly fetchBlobs: (
     parts: ClusterParts,
-    reader: Reader,
+    blobs: ArchivedBlobs,
     folder: { readonly volume: string; readonly pages: PageFile },
   ) => Promise<void>;
 }
 
 /** What the archive has for the cluster. `reader` is null if it has never been written. */
 interface Found extends ClusterChoice {
+  /** The branch that has served at the moment. */
   readonly reader: Reader | null;
+  /** The branch that the cluster replaces. It has the newest users. */
+  readonly head: { readonly id: BranchId; readonly manifest: Manifest } | null;
 }
 
 /** The part of one node in the restore of its cluster. */
@@ -189,24 +196,26 @@ export class ClusterRestore {
   async #plan(notes: Notes): Promise<void> {
     const { agent, clock, table, operations, logger, losses, random } = this.#parts;
     await operations.upgrade();
-    const { reader, databases, warnings } = await this.#find(notes);
+    const { head, databases, warnings, losses: damages } = await this.#find(notes);
     // Release 0.3 kept no plan, so a name that exists may have been restored or taken by a client.
     const isBegun = notes.restore === 'begun';
     const hasMain =
       isBegun && !(agent.catalog.databases.has(FIRST_GROUP) && (await this.#isMainEmpty()));
     const isTaken = (name: string): boolean => (name === MAIN ? hasMain : agent.named.has(name));
     const names = [...databases.keys()];
-    const { cluster = null, users = [] } = reader?.manifest ?? {};
-    const number = reader === null ? 0 : lastWritten(reader.manifest);
+    const { cluster = null, users = [] } = head?.manifest ?? {};
+    const number = head === null ? 0 : lastWritten(head.manifest);
     const added = users.map((user): Change => ['REPLACE INTO users VALUES (?, ?)', ...user]);
     const origin = { cluster: cluster ?? '', restoredFrom: cluster ?? '', number: String(number) };
     const at = String(this.#source.moment.clockMs);
+    const isWhole =
+      this.#source.moment.clockMs === Infinity && warnings.length + damages.length === 0;
     const changes = [
-      ...noted({}),
+      ...noted(head === null ? {} : { source: head.id, whole: String(isWhole) }),
       USERS_TABLE,
       isBegun ? CONTINUE : BEGIN,
       ...(isBegun ? noted({ at }) : [...added, ...noted({ ...origin, at })]),
-      ...(reader === null ? [] : [skipGroups(random), ...takeAppVersion(reader.manifest)]),
+      ...(head === null ? [] : [skipGroups(random), ...takeAppVersion(head.manifest)]),
       ...(names.some(isMetadataDatabase) ? skipLostTenures(clock.calendar()) : []),
       ...plan(names.filter((name) => !isTaken(name))),
     ];
@@ -240,10 +249,10 @@ export class ClusterRestore {
     await agent.catchUp(STEP_MS);
   }
 
-  /** Reads the archive once. A restore that has begun keeps its time. */
-  async #find({ at }: Notes): Promise<Found> {
+  /** Reads the archive once. A restore that has begun keeps its time and its branch. */
+  async #find({ at, source }: Notes): Promise<Found> {
     const moment = at === undefined ? this.#source.moment : { ...LATEST, clockMs: Number(at) };
-    this.#found ??= restoreWhenRoom(this.#parts.scope, () => this.#read(moment));
+    this.#found ??= restoreWhenRoom(this.#parts.scope, () => this.#read(moment, source));
     const found = await this.#found;
     if (this.#hasReported) return found;
     for (const loss of found.losses) await reportRestoreLoss(this.#parts, loss);
@@ -251,11 +260,13 @@ export class ClusterRestore {
     return found;
   }
 
-  async #read(moment: Moment): Promise<Found> {
+  async #read(moment: Moment, source: BranchId | undefined): Promise<Found> {
     const { access, mayBeEmpty, isRequired, allowsEarlier, volumes } = this.#source;
     const nothing = { databases: new Map(), warnings: [], losses: [] };
-    const reader = await openArchive(access).catch((error: unknown) => {
-      if (mayBeEmpty && isError(error) && error.cause instanceof NoArchive) return null;
+    const opening = readingArchive(access, () => this.#open(moment, source));
+    const { reader, head } = await opening.catch((error: unknown) => {
+      if (mayBeEmpty && isError(error) && error.cause instanceof NoArchive)
+        return { reader: null, head: null };
       throw error;
     });
     // The first cluster may have ended before its first copy was uploaded.
@@ -263,7 +274,7 @@ export class ClusterRestore {
       ({ spans }) => spans.length === 0,
     );
     if (isRequired && isEmpty && (reader?.damage ?? null) === null) throw withoutContent(access);
-    if (reader === null) return { ...nothing, reader };
+    if (reader === null) return { ...nothing, reader, head };
     return explained(`Cannot restore the cluster from ${access.store.place}`, async () => {
       // The refusal below names this loss together with all others.
       const { moment: placed, warning } = momentBeforeDamage(reader, moment, {
@@ -271,14 +282,25 @@ export class ClusterRestore {
         allowsEarlier: true,
         option: '--restore-earlier',
       });
-      const source = { reader, makePages: (bytes: number) => makePages(this.#parts, bytes) };
+      const archive = { reader, makePages: (bytes: number) => makePages(this.#parts, bytes) };
       const chosen: ClusterChoice =
-        mayBeEmpty && isEmpty ? nothing : await volumes.align(source, placed, allowsEarlier);
+        mayBeEmpty && isEmpty ? nothing : await volumes.align(archive, placed, allowsEarlier);
       const losses = warning === null ? chosen.losses : [warning, ...chosen.losses];
       if (losses.length > 0 && !allowsEarlier)
-        throw await refusalOfLosses(source, losses, chosen.databases);
-      return { ...chosen, losses, reader };
+        throw await refusalOfLosses(archive, losses, chosen.databases);
+      return { ...chosen, losses, reader, head };
     });
+  }
+
+  async #open(
+    moment: Moment,
+    source: BranchId | undefined,
+  ): Promise<Pick<Found, 'reader' | 'head'>> {
+    const archive = await Archive.open(this.#source.access, (url) => sh`--restore-from ${url}`);
+    const head = archive.branches.find(({ id }) => id === source) ?? archive.present;
+    const nowMs = this.#parts.clock.calendar();
+    const reader = await archive.read({ moment, nowMs }, head);
+    return { reader, head: { id: head.id, manifest: readerOf(head).manifest } };
   }
 
   /** Publishing the pages may copy them. @throws {QuorliteError} `disk-full` */
@@ -311,6 +333,7 @@ export class ClusterRestore {
       }
       using _pages = state?.pages;
       if (loss !== null) await reportRestoreLoss(parts, loss);
+      if (loss !== null) await table.change(noted({ whole: 'false' }), STEP_MS);
       if (state === null) {
         await table.change(unplan(name), STEP_MS);
         return;
@@ -318,7 +341,8 @@ export class ClusterRestore {
       const { pages, point } = state;
       const volume = metadataVolumeOf(choice.archived.settings);
       using _pin = volume === null ? null : node.blobs.ofVolume(volume).pins.pin();
-      if (volume !== null) await this.#source.volumes.fetchBlobs(parts, reader, { volume, pages });
+      const blobs = reader.blobsOfGroup(choice.archived);
+      if (volume !== null) await this.#source.volumes.fetchBlobs(parts, blobs, { volume, pages });
       const check = (): void => {
         if (!agent.catalog.planned.has(name)) throw moved();
       };

@@ -8,9 +8,10 @@ import { isWithin, momentText } from '../../database/history/moment.ts';
 import type { PageFile } from '../../database/history/page-file.ts';
 import { type Rebuilt, Replay } from '../../database/history/replay.ts';
 import { KeptReplies } from '../../database/state/kept-replies.ts';
+import { ancestryUpTo } from '../../database/state/runs.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import { type Choice, periodsText } from './choose.ts';
-import type { Span } from './manifest.ts';
+import { ancestryInArchive, type Span } from './manifest.ts';
 import { readBase, readReplies } from './objects.ts';
 import { damageOf, type Reader } from './reader.ts';
 import { type ArchiveSource, replaySpan } from './restore.ts';
@@ -78,10 +79,11 @@ async function fromBases(source: ArchiveSource, goal: Goal): Promise<Salvaged | 
 async function loadBase({ reader, makePages }: ArchiveSource, span: Span): Promise<Start> {
   using unused = new CleanupStack();
   const pages = unused.use(makePages(span.pageCount * PAGE_BYTES));
-  await readBase(reader.store, span, (first, bytes) => pages.fill(first, bytes));
+  const { store } = reader.holderOf(span);
+  await readBase(store, span, (first, bytes) => pages.fill(first, bytes));
   pages.pageCount = span.pageCount;
   // Without the replies, a repeated request from before the base is refused, and not run twice.
-  const replies = await readReplies(reader.store, span).catch(nullIf('corrupt'));
+  const replies = await readReplies(store, span).catch(nullIf('corrupt'));
   unused.move();
   return { pages, point: { ...span.point, replies: replies ?? new KeptReplies(span.point.index) } };
 }
@@ -109,7 +111,9 @@ async function continueFrom(
   const isAhead = point.index > end.index && point.clockMs >= end.clockMs;
   const isWhole = replay.isDone || replay.read.digest === end.digest || isAhead;
   damage ??= `the entries after ${replay.read.index} are missing`;
-  const found = { pages, point: replay.result(), damage: isWhole ? null : damage };
+  const reached = replay.result();
+  const ancestry = ancestryUpTo(ancestryInArchive(goal.archived), reached.index);
+  const found = { pages, point: { ...reached, ancestry }, damage: isWhole ? null : damage };
   if (isWhole) goal.applyRedo?.(pages);
   unused.move();
   return found;

@@ -6,14 +6,15 @@ import { LATEST, parseMoment } from '../../database/history/moment.ts';
 import type { ClusterParts } from '../databases/cluster-parts.ts';
 import type { RepairArchive } from '../local/node-options.ts';
 import { Archiver, type ArchiveStatus } from './archiver.ts';
+import { NOTICE_TIMES, type NoticeTimes } from './branches/notice.ts';
 import { type Access, parseKeys } from './encrypted-store.ts';
 import { type Compress, compress } from './objects.ts';
+import { TakeoverWait } from './older/takeover-wait.ts';
 import { openStore } from './open-store.ts';
 import { repairArchiveOf } from './repair-archive.ts';
 import { ClusterRestore, type VolumeRestoreSteps } from './restore-cluster.ts';
 import { SetBackWatch } from './set-back.ts';
 import type { OpenStore } from './store.ts';
-import { NOTICE_TIMES, type NoticeTimes, TakeoverNotice } from './takeover-notice.ts';
 import { TakeoverWatch } from './takeover-watch.ts';
 
 /** How long a node that stops may take to upload its last entries. */
@@ -76,7 +77,7 @@ export class ArchiveService {
   /** The archive that the node writes, if any. */
   readonly access: Access | null;
   readonly #archiver: Archiver | null;
-  readonly #takeover: TakeoverNotice;
+  readonly #takeover: TakeoverWait;
   readonly #restore: (parts: ClusterParts, volumes: VolumeRestoreSteps) => Promise<void>;
   readonly #stopping = new AbortController();
   readonly #requests = new AbortController();
@@ -102,16 +103,17 @@ export class ArchiveService {
     const shareBytes = ports.shareBytes[store?.place.startsWith('file:') ? 'directory' : 'bucket'];
     const options = { keys, retentionMs, checkMs, shareBytes, compress: ports.compress };
     const { notice } = ports;
-    this.#takeover = new TakeoverNotice(notice);
-    this.#archiver = store && new Archiver({ ...options, store, notice, takeover: this.#takeover });
-    this.access = store && { store, keys };
+    this.#takeover = new TakeoverWait(notice);
+    this.access = store === null || archive === null ? null : { store, keys, url: archive };
+    const takeover = this.#takeover;
+    this.#archiver = this.access && new Archiver({ ...options, ...this.access, notice, takeover });
     this.mayRestore = source !== null;
     // The first cluster with such a command line finds no archive.
     const mayBeEmpty = source?.place === store?.place && restoreAt === null;
     this.#restore = async (parts, volumes) => {
-      if (source === null) return;
+      if (source === null || restoreFrom === null) return;
       await new ClusterRestore(parts, {
-        access: { store: source, keys },
+        access: { store: source, keys, url: restoreFrom },
         moment,
         mayBeEmpty,
         isRequired: settings.restoreRequired === true,
@@ -138,13 +140,14 @@ export class ArchiveService {
     await this.#restore(parts, volumes).catch((error: unknown) => {
       if (!this.#stopping.signal.aborted) throw error;
     });
-    if (this.#stopping.signal.aborted || this.#archiver === null || this.access === null) return;
-    this.#archiver.setBack = setBack;
+    if (this.#stopping.signal.aborted || this.#archiver === null) return;
+    if (this.access === null || setBack === null) return;
     const takeovers = new TakeoverWatch(parts, this.access);
-    this.#archiver.checkTakeover = () => takeovers.check();
     this.#takeover.report(parts);
     parts.scope.spawn(takeovers.run(parts.catalog));
-    const ended = this.#archiver.run(parts.scheduler, parts.catalog, this.#stopping.signal);
+    const { scheduler, catalog, losses } = parts;
+    const given = { scheduler, catalog, losses, setBack, takeovers };
+    const ended = this.#archiver.run(given, this.#stopping.signal);
     this.#running = { parts, ended };
   }
 

@@ -1,35 +1,44 @@
 /**
- * Makes a cluster refuse writes if its disks were set back under its archive. Its writes would
- * begin a second past, and only one of the two could be kept.
+ * Makes a cluster refuse writes if its disks were set back under its archive, because those writes
+ * would begin a second past.
  *
  * - After a start of the whole cluster, the writer compares the archive before it uploads anything.
  *   Writes wait for that, but not for long, so an unreachable archive stops nobody.
  * - The result is the note `ahead`, which every node obeys. The note names the cluster and the
  *   archive, so it ends with `quorlite recover`, and with another URL.
- * - A cluster that has been compared, and has run ever since, was not set back. If its archive gets
- *   ahead, a clone writes there. That stops only the uploads.
+ * - If the cluster has a second past already, the note ends as soon as that has its own branch.
+ * - A cluster that has been compared, and has run ever since, was not set back. If its branch gets
+ *   ahead, a clone writes there. The cluster then begins a branch without any refusal.
  */
 
 import { must } from '../../base/pure/assert.ts';
 import type { Timer } from '../../base/pure/clock.ts';
 import { hasCode, type QuorliteError } from '../../base/pure/errors.ts';
-import type { ClusterId, NodeId } from '../../base/pure/ids.ts';
+import type { ClusterId, GroupId, NodeId } from '../../base/pure/ids.ts';
 import { problemsOf } from '../../base/pure/problems/list.ts';
 import type { ProblemReport } from '../../base/pure/problems/problem.ts';
 import { isOperational } from '../../base/system/failures.ts';
-import { momentText } from '../../database/history/moment.ts';
+import { within } from '../../base/system/waiting.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
 import { barred } from '../../database/requests/write-barrier.ts';
 import { isWitnessIn } from '../../replication/raft/config.ts';
 import { hasQuorum } from '../../replication/raft/quorum.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
-import { NO_LONGER_AHEAD, noted, type Notes } from '../catalog/archive-notes.ts';
+import { noted, type Notes, withoutNotes } from '../catalog/archive-notes.ts';
 import type { AheadNote } from '../catalog/records.ts';
 import { emptyIfOlder } from '../control/barrier-relay.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
 import { Peers } from '../control/peers.ts';
-import { compareCatalog, compareLogs, doubtfulOf, isUrgent, openEndsIn } from './ahead.ts';
-import type { End } from './manifest.ts';
+import {
+  type ArchivedEnd,
+  compareCatalog,
+  type ComparedLogs,
+  compareLogs,
+  doubtfulOf,
+  hasOwnPast,
+  isUrgent,
+  openEndsIn,
+} from './ahead.ts';
 import type { Reader } from './reader.ts';
 import { ArchiveAhead, type Sources } from './sources.ts';
 
@@ -41,6 +50,9 @@ const WAIT_MS: Readonly<Record<Stage, number>> = { minority: 3000, majority: 10_
 
 /** How often a node looks for a leader while writes would wait, and asks that leader later. */
 const LOOK_MS = { waiting: 50, later: 5000 };
+
+/** A database without a majority keeps the others out of the archive for at most this long. */
+const COMPARE_MS = 2500;
 
 const REMEDY =
   'To take that data, stop all nodes, and run "quorlite recover" on one. To go on without it, ' +
@@ -58,6 +70,12 @@ export class SetBackWatch {
   #catalog: Pick<ReplicatedDatabase, 'leader'> | null = null;
   /** Whether a writer has found, since the cluster started, that the archive is not ahead. */
   #isCompared = false;
+  /** The groups that are known to contain their ends, while others have yet to be compared. */
+  readonly #contained = new Set<GroupId>();
+  /** What a writer has met in a branch that the cluster was known to contain. */
+  #difference: ArchiveAhead | null = null;
+  /** Whether this node has found that the cluster needs a new branch, and has yet to begin it. */
+  #isForking = false;
   /** What this node has found, until its catalog has it. */
   #unnoted: AheadNote | null = null;
 
@@ -110,29 +128,41 @@ export class SetBackWatch {
    * For a new writer, before its first upload. `notes` must be newer than the manifest. An archive
    * that `isChanged` is compared again, because a copy of the cluster may have written it.
    *
-   * @throws {ArchiveAhead}
+   * @throws {ArchiveAhead} if the branch is merely ahead
    */
   async compare(
     reader: Reader,
     notes: Notes,
     { sources, isChanged }: { readonly sources: Sources; readonly isChanged: boolean },
-  ): Promise<void> {
+  ): Promise<'contained' | 'diverged'> {
     const { manifest, damage } = reader;
-    const { agent, table } = this.#parts;
+    const parts = this.#parts;
     const isOwn = manifest.cluster === this.#cluster;
     const known = this.#ahead;
     // An archive that is not mounted, or is damaged, does not show that the difference has ended.
     if (known !== null && (!isOwn || damage !== null))
       throw new ArchiveAhead(known.what, known.group);
-    if (isOwn) compareCatalog(manifest, { catalog: agent.catalog, notes });
-    const isWhole = !isOwn || (await this.#compareLogs(reader, sources, isChanged));
-    this.#unnoted = null;
-    if (notes.ahead !== undefined) {
-      await table.change(NO_LONGER_AHEAD, STEP_MS);
-      await agent.catchUp(STEP_MS);
+    if (isOwn && this.#difference !== null) return 'diverged';
+    const logs = { parts, sources, reader, cluster: this.#cluster };
+    const found = { catalog: parts.agent.catalog, notes };
+    try {
+      if (isOwn) compareCatalog(manifest, found);
+      const isWhole = !isOwn || (await this.#compareLogs(logs, isChanged));
+      await this.#end(isWhole, notes.ahead !== undefined);
+      return 'contained';
+    } catch (error) {
+      if (!(error instanceof ArchiveAhead)) throw error;
+      if (this.#isCompared) return 'diverged';
+      await this.#note(error).catch(parts.scope.tolerate(isOperational));
+      this.#release();
+      if (await hasOwnPast(logs, found)) return 'diverged';
+      throw error;
     }
-    this.#isCompared ||= isWhole;
-    this.#release();
+  }
+
+  /** Whether the cluster is known to have had all that its branch has of a group. */
+  isContained(group: GroupId): boolean {
+    return this.#isCompared || this.#contained.has(group);
   }
 
   /** Call it when the archive has all that the cluster has. */
@@ -140,26 +170,28 @@ export class SetBackWatch {
     this.#isCompared = true;
   }
 
-  /** Call it if no node has the entries after the archive's `end`. That may hide a set-back. */
-  onGapAfter(database: string, end: End): void {
-    if (this.#isCompared) return;
-    const message =
-      `The cluster cannot compare ${database} with its archive after a start. If the disks were ` +
-      `rolled back, the cluster may lack writes that the archive has until ${momentText(end)}`;
-    problemsOf(this.#parts.logger).raise({
-      kind: 'archive-uncompared',
-      subject: database,
-      message,
-    });
+  /** Call it when a writer is about to begin a branch. */
+  onFork(): void {
+    this.#isForking = true;
+    // A refusal lasts until the branch exists, and the other one is reported.
+    if (this.#ahead === null) this.#release();
   }
 
-  /** Call it for each failure of the writer. Returns whether it shows a set-back. */
-  async onFailure(error: unknown): Promise<boolean> {
-    const isSetBack = error instanceof ArchiveAhead && !this.#isCompared;
-    if (isSetBack) await this.#note(error).catch(this.#parts.scope.tolerate(isOperational));
+  /** Call it when a writer has added to its branch, and has reported the others. */
+  async onWritten(): Promise<void> {
+    if (this.#isForking) await this.#end(true, this.#parts.agent.catalog.archiveAhead !== null);
+  }
+
+  /** Call it if a writer has met entries of another past. Only digests show those of an image. */
+  onDifference(error: ArchiveAhead): void {
+    if (error.group === null ? this.#isCompared : this.isContained(error.group))
+      this.#difference = error;
+  }
+
+  /** Call it for each other failure of the writer. */
+  onFailure(error: unknown): void {
     if (hasCode(error, 'wrong-cluster')) this.#release();
     else if (this.isAwaited) void this.#beginWait();
-    return isSetBack;
   }
 
   get #cluster(): ClusterId {
@@ -172,22 +204,51 @@ export class SetBackWatch {
     return note?.place === this.#place && note.cluster === this.#cluster ? note : null;
   }
 
-  async #compareLogs(reader: Reader, sources: Sources, isChanged: boolean): Promise<boolean> {
+  /** Returns whether all groups have answered. */
+  async #compareLogs(logs: ComparedLogs, isChanged: boolean): Promise<boolean> {
     const parts = this.#parts;
     const known = this.#ahead;
     if (this.#isCompared && known === null && !isChanged) return true;
-    const logs = { parts, sources, reader, cluster: this.#cluster };
-    const ends = openEndsIn(logs);
-    // A log that has differed must be seen to fit. Its history may have expired meanwhile.
+    if (isChanged) this.#contained.clear();
+    const ends = openEndsIn(logs).filter(({ group }) => !this.#contained.has(group));
+    // A log that has differed must be seen to fit.
     const differed = ends.filter(({ group }) => group === known?.group);
-    if (known !== null && !(await compareLogs(logs, differed)))
+    if (known !== null && !(await this.#compareInTime(logs, differed)))
       throw new ArchiveAhead(known.what, known.group);
     const { first = [], next = [] } = Object.groupBy(ends, (end) =>
       isUrgent(parts, end) ? 'first' : 'next',
     );
-    const isWhole = await compareLogs(logs, first);
+    const isWhole = await this.#compareInTime(logs, first);
     if (known === null) this.#release();
-    return (await compareLogs(logs, await doubtfulOf(parts, next))) && isWhole;
+    const doubtful = new Set(await doubtfulOf(parts, next));
+    for (const end of next) if (!doubtful.has(end)) this.#contained.add(end.group);
+    return (await this.#compareInTime(logs, [...doubtful])) && isWhole;
+  }
+
+  async #compareInTime(logs: ComparedLogs, ends: readonly ArchivedEnd[]): Promise<boolean> {
+    const waiting = [...ends];
+    const comparing = compareLogs(logs, waiting, (group) => this.#contained.add(group));
+    try {
+      await within(this.#parts.clock, COMPARE_MS, comparing);
+    } finally {
+      waiting.length = 0;
+    }
+    return ends.every(({ group }) => this.#contained.has(group));
+  }
+
+  /** Lets writes pass. `isWhole` says that all groups have been compared. */
+  async #end(isWhole: boolean, hasNote: boolean): Promise<void> {
+    const { agent, table } = this.#parts;
+    this.#unnoted = null;
+    this.#difference = null;
+    if (hasNote) {
+      await table.change([...noted({}), ...withoutNotes('ahead')], STEP_MS);
+      await agent.catchUp(STEP_MS);
+    }
+    this.#isForking = false;
+    this.#isCompared ||= isWhole;
+    if (this.#isCompared) this.#contained.clear();
+    this.#release();
   }
 
   async #note({ what, group }: ArchiveAhead): Promise<void> {

@@ -9,6 +9,8 @@ import { isExternal } from '../../base/system/failures.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
 import { Peers } from '../control/peers.ts';
+import { folderOfBranch } from './branches/folders.ts';
+import type { BranchId } from './branches/records.ts';
 import { numbered } from './encrypted-store.ts';
 import type { ArchiveStore } from './store.ts';
 
@@ -21,6 +23,12 @@ const DOUBTED_MS = 1000;
 
 /** A network drive may show a new file late, so one miss is not reported. */
 const MISSES_MIN = 2;
+
+/** The newest log object of the writer. */
+interface Newest {
+  readonly branch: BranchId;
+  readonly number: number;
+}
 
 interface Verdict {
   misses: number;
@@ -38,7 +46,7 @@ export class ArchiveSharing {
     this.#parts = parts;
     this.#store = store;
     this.#peers = new Peers(parts.node, TOPIC.archiveSample, async ({ object }) => {
-      if (!/^(log|index)\/\d+$/.test(object)) return NO_BYTES;
+      if (!/^(branch\/[\da-f]+\/)?(log|index)\/\d+$/.test(object)) return NO_BYTES;
       return (await this.#sampleOf(object).catch(parts.scope.tolerate(isExternal))) ?? NO_BYTES;
     });
   }
@@ -60,8 +68,8 @@ export class ArchiveSharing {
     return `the nodes do not share this directory: ${symptom}. ${remedy}`;
   }
 
-  /** Asks the nodes that are due. `number` is that of the newest log object. */
-  check(number: number): void {
+  /** Asks the nodes that are due. */
+  check({ branch, number }: Newest): void {
     const { node, clock, scope } = this.#parts;
     for (const { id, role, incarnation } of node.members) {
       // A replica or a witness never becomes the writer.
@@ -70,7 +78,8 @@ export class ArchiveSharing {
       this.#verdicts.set(id, verdict);
       // A node may come back with other mounts or keys.
       if (!node.isConnected(incarnation)) verdict.askAt = 0;
-      else if (clock.now() >= verdict.askAt) scope.spawn(this.#judge(id, verdict, number));
+      else if (clock.now() >= verdict.askAt)
+        scope.spawn(this.#judge(id, verdict, { branch, number }));
     }
   }
 
@@ -79,21 +88,22 @@ export class ArchiveSharing {
     this.#verdicts.clear();
   }
 
-  async #judge(id: NodeId, verdict: Verdict, number: number): Promise<void> {
+  async #judge(id: NodeId, verdict: Verdict, newest: Newest): Promise<void> {
     const { clock, scope } = this.#parts;
     verdict.askAt = Infinity;
     // The writer reports the failures of its own store, and a silent node says nothing.
-    const isShared = await this.#isShared(id, number).catch(scope.tolerate(isExternal));
+    const isShared = await this.#isShared(id, newest).catch(scope.tolerate(isExternal));
     verdict.askAt = clock.now() + (isShared === true ? SHARED_MS : DOUBTED_MS);
     if (isShared === null) return;
     verdict.misses = isShared ? 0 : verdict.misses + 1;
   }
 
   /** Returns null if this node cannot read the object either. */
-  async #isShared(id: NodeId, number: number): Promise<boolean | null> {
-    const log = numbered('log', number);
+  async #isShared(id: NodeId, { branch, number }: Newest): Promise<boolean | null> {
+    const folder = folderOfBranch(branch);
+    const log = folder + numbered('log', number);
     // A summary replaces the last log object of an idle archive.
-    const object = (await this.#store.has(log)) ? log : numbered('index', number);
+    const object = (await this.#store.has(log)) ? log : folder + numbered('index', number);
     const theirs = await this.#peers.ask(id, { object }, { timeoutMs: STEP_MS });
     const own = await this.#sampleOf(object);
     return own.length === 0 ? null : equalBytes(own, theirs);

@@ -2,7 +2,8 @@
  * Gets entries and bases for the archive: from this node's history, or else from another node's.
  */
 
-import { ByteReader, decodeText, encodeText } from '../../base/pure/bytes.ts';
+import { must } from '../../base/pure/assert.ts';
+import { ByteReader, ByteWriter, decodeText, encodeText } from '../../base/pure/bytes.ts';
 import { hasCode, messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { hexadecimal } from '../../base/pure/prng.ts';
@@ -14,6 +15,14 @@ import type { Source } from '../../database/history/past.ts';
 import type { HistoryStore } from '../../database/history/store.ts';
 import { digestOf } from '../../database/state/entry.ts';
 import { moved } from '../../database/state/failure.ts';
+import {
+  encodeRuns,
+  type Position,
+  readRuns,
+  type Runs,
+  runsUpTo,
+} from '../../database/state/runs.ts';
+import type { Index } from '../../replication/raft/entry.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import { metadataVolumeOf } from '../../sqlite/request/database-settings.ts';
 import { holdersFirst, mayHave } from '../catalog/placement/placement.ts';
@@ -25,6 +34,7 @@ import { checkpoint, rebuildIn, withSource } from '../history/local-history.ts';
 import { writeBlobList } from './blobs/base-blobs.ts';
 import type { Base, End } from './manifest.ts';
 import { writeBase, writeReplies, type Output } from './objects.ts';
+import { knownPositionOf } from './positions.ts';
 import { splitBlocks } from './reader.ts';
 
 /** One database gets about this much of one log object. */
@@ -42,12 +52,17 @@ const BASE_MS = 86_400_000;
  */
 const RESTS = ['more', 'none', 'ended', 'gap', 'other'] as const;
 
+/** Added to the first byte of an answer in which the runs precede the blocks. */
+const HAS_RUNS = 128;
+
 /** The entries that follow `after`, up to `end`. */
 export interface Entries {
   readonly after: End;
   readonly blocks: readonly Uint8Array[];
   readonly end: End;
   readonly rest: (typeof RESTS)[number];
+  /** The runs at `end` or later, if the node has told them. */
+  readonly runs?: Runs | undefined;
   /** The blobs that they name, once the writer has looked. */
   readonly blobs?: readonly BlobRef[];
 }
@@ -55,8 +70,21 @@ export interface Entries {
 /** The state that a base should have. `first` falls back on `latest`. */
 export type BaseAt = End | 'first' | 'latest';
 
+/** A base, and its runs if the node has told them. */
+export type UploadedBase = Base & { readonly runs?: Runs | undefined };
+
+/** The newest state of a group. No entry after `lastWrite` has changed a page. */
+export type PresentPosition = Position & { readonly lastWrite: Index };
+
+/** Release 0.8 ignores `wantsRuns`, and fails to answer for a position. */
 type Question =
-  | { readonly kind: 'entries'; readonly group: GroupId; readonly after: End }
+  | {
+      readonly kind: 'entries';
+      readonly group: GroupId;
+      readonly after: End;
+      readonly wantsRuns?: true;
+    }
+  | { readonly kind: 'position'; readonly group: GroupId }
   | { readonly kind: 'base'; readonly group: GroupId; readonly at: BaseAt };
 
 /**
@@ -126,12 +154,16 @@ export class Sources {
 
   /** Returns `gap` only if a node has said so, and no node that answers has the entries. */
   entries(group: GroupId, after: End): Promise<Entries> {
-    return this.#anywhere({ kind: 'entries', group, after }, STEP_MS, (answer) => {
-      const blocks = [...splitBlocks(answer.subarray(1))];
+    const question = { kind: 'entries', group, after, wantsRuns: true } as const;
+    return this.#anywhere(question, STEP_MS, (answer): Entries => {
+      const reader = new ByteReader(answer);
+      const first = reader.u8();
+      const runs = first >= HAS_RUNS ? readRuns(reader) : undefined;
+      const blocks = [...splitBlocks(reader.raw(reader.left))];
       const end = blocks.map((block) => decodeHead(block)?.to).at(-1) ?? after;
-      const rest = RESTS[new ByteReader(answer).u8()] ?? 'gap';
+      const rest = RESTS[first % HAS_RUNS] ?? 'gap';
       if (rest === 'gap' && blocks.length === 0) throw new QuorliteError('not-kept', 'a gap');
-      return { after, blocks, end, rest: rest === 'gap' ? 'more' : rest };
+      return { after, blocks, end, runs, rest: rest === 'gap' ? 'more' : rest };
     }).catch((error: unknown) => {
       if (isLacking(error)) return { after, blocks: [], end: after, rest: 'gap' } as const;
       if (hasCode(error, 'wrong-cluster') && messageOf(error).includes(COPIED))
@@ -140,9 +172,17 @@ export class Sources {
     });
   }
 
+  /** Asks a node with a current copy of a living group, which wakes the group. */
+  position(group: GroupId): Promise<PresentPosition> {
+    const read = (answer: Uint8Array): PresentPosition =>
+      JSON.parse(decodeText(answer)) as PresentPosition;
+    return this.#anywhere({ kind: 'position', group }, STEP_MS, read);
+  }
+
   /** Uploads a base. Returns null if no node has that state. */
-  base(group: GroupId, at: BaseAt): Promise<Base | null> {
-    const read = (answer: Uint8Array): Base => JSON.parse(decodeText(answer)) as Base;
+  base(group: GroupId, at: BaseAt): Promise<UploadedBase | null> {
+    const read = (answer: Uint8Array): UploadedBase =>
+      JSON.parse(decodeText(answer)) as UploadedBase;
     return this.#anywhere({ kind: 'base', group, at }, BASE_MS, read).catch((error: unknown) => {
       if (!isLacking(error)) throw error;
       return at === 'first' ? this.base(group, 'latest') : null;
@@ -194,15 +234,19 @@ export class Sources {
     if (question.kind === 'base') {
       return encodeText(JSON.stringify(await this.#upload(record, question.at)));
     }
-    const { after } = question;
-    const { blocks, rest, isCurrent } = await withSource(
+    if (question.kind === 'position')
+      return encodeText(JSON.stringify(await this.#positionOf(record)));
+    const { after, wantsRuns } = question;
+    const { blocks, rest, isCurrent, runs } = await withSource(
       this.#parts,
       record,
-      ({ store, group, end }) => {
+      async ({ store, group, end }) => {
         // Entries that change nothing may follow a seal, and not every node has them.
         const isPast = record.endedMs !== null && end !== null && after.index > end.index;
         const entries = entriesAfter(store, group, after, isPast ? after : end);
-        return Promise.resolve({ ...entries, isCurrent: end !== null || record.endedMs !== null });
+        const isCurrent = end !== null || record.endedMs !== null;
+        const runs = wantsRuns && (await this.#runsAt(group, entries.end.index));
+        return { ...entries, isCurrent, runs };
       },
     );
     // Only a node that has the database can tell that there is a gap.
@@ -212,10 +256,28 @@ export class Sources {
       throw new ArchiveAhead('writes', record.id);
     const ended = rest === 'none' && record.endedMs !== null ? 'ended' : rest;
     const told = rest === 'other' ? 'gap' : ended;
-    return Buffer.concat([Uint8Array.of(RESTS.indexOf(told)), ...blocks]);
+    const head = new ByteWriter().u8(RESTS.indexOf(told) + (runs === undefined ? 0 : HAS_RUNS));
+    if (runs !== undefined) head.raw(encodeRuns(runs));
+    return Buffer.concat([head.view(), ...blocks]);
   }
 
-  async #upload(record: DatabaseRecord, at: BaseAt): Promise<Base> {
+  #positionOf(record: DatabaseRecord): Promise<PresentPosition> {
+    const { id: group, endedMs } = record;
+    return withSource(this.#parts, record, ({ end }) => {
+      const machine = this.#parts.node.machines.get(group);
+      if (end === null || endedMs !== null || machine === undefined) throw notCurrent();
+      const { index, digest, runs } = must(machine.recorder, () => `${group} has no history`).last;
+      return Promise.resolve({ index, digest, runs, lastWrite: machine.lastWrite });
+    });
+  }
+
+  /** Call it while the group cannot fall asleep. */
+  async #runsAt(group: GroupId, index: Index): Promise<Runs | undefined> {
+    const known = await knownPositionOf(this.#parts, group);
+    return known === null || known.index < index ? undefined : runsUpTo(known.runs, index);
+  }
+
+  async #upload(record: DatabaseRecord, at: BaseAt): Promise<UploadedBase> {
     const { clock, random } = this.#parts;
     // The archive has what came before a recovery under the earlier cluster.
     const begins = record.jumps.at(-1)?.[1] ?? record.begins;
@@ -226,9 +288,15 @@ export class Sources {
       const isYoung = (source.end?.index ?? 0) < begins + YOUNG_ENTRIES;
       const early = at === 'first' && isYoung ? begins : Infinity;
       const moment = { ...LATEST, index: typeof at === 'string' ? early : at.index };
-      return rebuildIn(this.#parts, source, moment);
+      const state = await rebuildIn(this.#parts, source, moment);
+      return { ...state, known: this.#parts.node.machines.get(record.id)?.recorder?.last };
     });
     using pages = rebuilt.pages;
+    const { index } = rebuilt.point;
+    const runs =
+      rebuilt.known === undefined
+        ? await this.#runsAt(record.id, index)
+        : runsUpTo(rebuilt.known.runs, index);
     const nowMs = Math.floor(clock.calendar());
     const { replies, ...reached } = rebuilt.point;
     const point = { ...reached, clockMs: reached.clockMs || nowMs };
@@ -236,13 +304,13 @@ export class Sources {
       throw new QuorliteError('not-kept', 'that entry does not end a transaction');
     const id = `${nowMs}-${hexadecimal(random, 12)}`;
     if (pages.pageCount > 0) await writeBase(await this.#output(), id, pages);
-    const base = { id, point, pageCount: pages.pageCount };
-    if (point.index === 0) return base;
+    const base: Base = { id, point, pageCount: pages.pageCount };
+    if (index === 0) return base;
     await writeReplies(await this.#output(), base, replies);
-    const whole: Base = { ...base, hasReplies: true };
+    const whole = { ...base, hasReplies: true, runs } as const;
     if (metadataVolumeOf(record.settings) === null) return whole;
     const pace = new Pace(clock, this.#parts.scope.signal);
-    return await writeBlobList(await this.#output(), whole, { pages, pace });
+    return { ...(await writeBlobList(await this.#output(), whole, { pages, pace })), runs };
   }
 }
 

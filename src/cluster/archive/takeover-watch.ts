@@ -1,17 +1,18 @@
 /**
- * Stops a node whose archive a restored or recovered cluster has taken over. That cluster may have
- * new addresses and a new secret, so the archive is the only place where the two meet.
+ * Stops a node whose branch a restored or recovered cluster has closed. That cluster may have new
+ * addresses and a new secret, so the archive is the only place where the two meet.
  *
- * A cluster that ran during the takeover was not lost: it could not answer the notice of a trial.
- * It goes on, and clears the note `writer`, without which none of its nodes yields later.
+ * A cluster that ran at that time was not lost, and the other one is a trial. It goes on, and clears
+ * the note `writer` until it has opened its branch again. Without that note, no node yields.
  */
 
 import { isOperational } from '../../base/system/failures.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
 import { keysIn, noted, readNotes } from '../catalog/archive-notes.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
+import { Archive } from './branches/archive.ts';
+import { type Closing, successorOf } from './branches/records.ts';
 import type { Access } from './encrypted-store.ts';
-import { openArchive } from './restore.ts';
 import { withDeadlines } from './store.ts';
 
 const TICK_MS = 1000;
@@ -50,6 +51,17 @@ export class TakeoverWatch {
     await this.#check().catch(this.#parts.scope.tolerate(isOperational));
   }
 
+  /** Says whether the cluster goes on although it has a successor. If not, the node stops. */
+  async outlives({ by, atMs }: Pick<Closing, 'by' | 'atMs'>): Promise<boolean> {
+    const { node, table, scope } = this.#parts;
+    if (!(await this.#mayYield())) return true;
+    if (scope.isStopped) return false;
+    const hasOutlived = this.#hasOutlived(atMs);
+    if (hasOutlived) await table.change(noted({ writer: '' }), STEP_MS);
+    else node.host.identity.succession.yieldTo(by, atMs);
+    return hasOutlived;
+  }
+
   /** A node that starts without a leader knows only the catalog that it has saved. */
   async #saveNote(): Promise<void> {
     const { table } = this.#parts;
@@ -60,16 +72,17 @@ export class TakeoverWatch {
   }
 
   async #check(): Promise<void> {
-    const { node, table, scope } = this.#parts;
-    const { cluster: own, identity } = node.host;
+    const { cluster } = this.#parts.node.host;
+    if (cluster === null || !(await this.#mayYield())) return;
+    const successor = successorOf((await Archive.open(this.#access)).branches, cluster);
+    if (successor !== null) await this.outlives(successor);
+  }
+
+  async #mayYield(): Promise<boolean> {
+    const { node, table } = this.#parts;
     const notes = await readNotes(table);
     // While the nodes get a new URL one at a time, this one may still have the former.
-    if (notes.writer !== own || keysIn(notes)?.place !== this.#access.store.place) return;
-    const { cluster, replaced = [] } = (await openArchive(this.#access)).manifest;
-    const atMs = replaced.find((one) => one.cluster === own)?.atMs;
-    if (atMs === undefined || cluster === null || scope.isStopped) return;
-    if (this.#hasOutlived(atMs)) await table.change(noted({ writer: '' }), STEP_MS);
-    else identity.succession.yieldTo(cluster, atMs);
+    return notes.writer === node.host.cluster && keysIn(notes)?.place === this.#access.store.place;
   }
 
   /** Whether the cluster has had a leader since `atMs`, and has a process from before. */

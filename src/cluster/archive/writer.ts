@@ -2,15 +2,30 @@ import { must } from '../../base/pure/assert.ts';
 import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
 import { problemsOf } from '../../base/pure/problems/list.ts';
 import { timeAfter } from '../../base/pure/readings.ts';
+import { isExternal, nullIf } from '../../base/system/failures.ts';
 import { momentText } from '../../database/history/moment.ts';
+import { PREDECESSORS_MAX } from '../../replication/journal/lineage.ts';
 import type { WorkState } from '../background/reports.ts';
-import { notedOwner, readNotes, type Start } from '../catalog/archive-notes.ts';
+import {
+  noted,
+  notedOwner,
+  readNotes,
+  type Start,
+  withoutNotes,
+} from '../catalog/archive-notes.ts';
 import { ALL_LEFT_OUT, leftOutIn } from '../catalog/left-out.ts';
 import type { Catalog } from '../catalog/records.ts';
+import { survivedIn } from '../catalog/survived.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
 import { isWorn, WORN_MS_MAX } from './backlog.ts';
 import { type Addition, Backlogs, type Ready, type Shared } from './backlogs.ts';
 import { ArchiveBlobUpkeep } from './blobs/upkeep.ts';
+import { predecessorsIn } from './branches/choice.ts';
+import { storeOfBranch } from './branches/folders.ts';
+import type { ForkPlan } from './branches/fork.ts';
+import { type NoticeTimes, NoticeWatch, putNotice } from './branches/notice.ts';
+import type { BranchId } from './branches/records.ts';
+import { BranchUpkeep } from './branches/upkeep.ts';
 import {
   type CatalogChange,
   changeTo,
@@ -30,7 +45,6 @@ import type { OwnedStore } from './owned-store.ts';
 import type { ArchiveScrubber } from './scrub/scrubber.ts';
 import type { Entries } from './sources.ts';
 import type { LogPosition, TakenArchive } from './take-over.ts';
-import type { NoticeAccess } from './takeover-notice.ts';
 import { damaged, type Findings, isOvertaken } from './upkeep.ts';
 
 /** A log object is closed at this size, and the next one follows at once. */
@@ -54,7 +68,8 @@ interface Batch {
 }
 
 /** Options of `ArchiveWriter`. */
-export interface WriterOptions extends CheckRate, NoticeAccess {
+export interface WriterOptions extends CheckRate {
+  readonly notice: NoticeTimes;
   readonly cluster: ClusterId;
   readonly retentionMs: number;
   readonly start: Start | null;
@@ -71,7 +86,10 @@ export class ArchiveWriter {
   readonly #backlogs: Backlogs;
   readonly #blobs: ArchiveBlobUpkeep;
   readonly #checks: Checks;
+  readonly #branches: BranchUpkeep;
+  readonly #notices: NoticeWatch;
   readonly #marker: FactsMarker;
+  readonly #taken: TakenArchive;
   readonly #cluster: ClusterId;
   readonly #retentionMs: number;
   readonly #start: Start | null;
@@ -83,12 +101,14 @@ export class ArchiveWriter {
   #pending: { readonly object: LogObject; readonly confirm: () => void } | null = null;
   /** The number of the log object after which this writer began. */
   readonly #startNumber: number;
+  /** What the first log object of a new branch says. Null once the branch has that. */
+  #plan: ForkPlan | null;
   #isNoted = false;
   #expireAt = 0;
 
   constructor(shared: Shared, taken: TakenArchive, options: WriterOptions) {
-    const { log, store } = taken;
-    const { cluster, retentionMs, start, dueSince } = options;
+    const { log, store, archive, id, branches, plan } = taken;
+    const { cluster, retentionMs, start, dueSince, checkMs, notice } = options;
     this.#parts = shared.parts;
     this.#shared = shared;
     this.#log = log;
@@ -96,6 +116,12 @@ export class ArchiveWriter {
     this.#blobs = new ArchiveBlobUpkeep(shared, log);
     this.#backlogs = new Backlogs(shared, log.manifest, this.#blobs);
     this.#checks = new Checks(shared, taken, options);
+    const times = { checkMs, waitMs: notice.waitMs, isOld: this.#isOld };
+    this.#branches = new BranchUpkeep(shared, log, { archive, cluster, id, branches, ...times });
+    const folder = storeOfBranch(archive.store, id);
+    this.#notices = new NoticeWatch(this.#branches.scope, log, { store: folder, ...notice });
+    this.#taken = taken;
+    this.#plan = plan;
     this.#marker = new FactsMarker(shared.parts, log.manifest, cluster);
     this.#cluster = cluster;
     this.#retentionMs = retentionMs;
@@ -106,6 +132,15 @@ export class ArchiveWriter {
 
   get output(): Output {
     return this.#log.output;
+  }
+
+  get branch(): BranchId {
+    return this.#taken.id;
+  }
+
+  /** Whether the branch has a log object of this writer, and the other branches are reported. */
+  get hasBegun(): boolean {
+    return this.#branches.hasReported;
   }
 
   /** Since when the archive has lacked something of a database, or Infinity. */
@@ -125,7 +160,8 @@ export class ArchiveWriter {
 
   /** Why a restore could not read the archive, although it has lost nothing. Null if it could. */
   get problem(): string | null {
-    return this.#checks.problem ?? this.#blobs.problem ?? this.scrubber.problem;
+    const ofObjects = this.#checks.problem ?? this.#blobs.problem ?? this.scrubber.problem;
+    return ofObjects ?? this.#branches.problem;
   }
 
   /** Whether the writer has uploaded more than its first log object, which has no entries. */
@@ -168,6 +204,11 @@ export class ArchiveWriter {
     if (goal === null || marked === null) return 'idle';
     const { timeMs } = goal;
     const outcome = await this.#write(ready, goal, marked);
+    if (this.#plan !== null) await this.#announce(this.#plan);
+    await this.#branches.turn((closed) => {
+      this.#isNoted = false;
+      return this.#append({ databases: {}, timeMs, closed }, new Map(), () => {});
+    });
     if (!this.#isNoted) await this.#noteOwner();
     if (this.#log.isSummaryDue) await this.#log.summarize();
     if (clock.now() >= this.#expireAt) await this.#expire(timeMs);
@@ -178,11 +219,20 @@ export class ArchiveWriter {
   /** Ends the reading of objects, and the uploads and deletions of blobs. */
   close(): void {
     this.#checks.scope.stop();
+    this.#branches.scope.stop();
     this.#blobs.scope.stop();
   }
 
   get #wornMs(): number {
     return this.#parts.clock.calendar() - Math.min(WORN_MS_MAX, this.#retentionMs / 2);
+  }
+
+  /** Null if the branch continues no earlier past. */
+  get #startOfPast(): Start | null {
+    const { takenMs } = this.#log.manifest;
+    if (this.#plan !== null) return this.#plan.start;
+    if (takenMs === 0) return null;
+    return this.#start ?? { sinceMs: takenMs, lastRow: Infinity };
   }
 
   async #goal(): Promise<Goal> {
@@ -206,7 +256,8 @@ export class ArchiveWriter {
       matched,
       names,
       leftOut,
-      start: this.#start,
+      start: this.#startOfPast,
+      inherited: this.#plan?.inherited ?? new Map(),
       timeMs,
       isOld: this.#isOld,
     };
@@ -249,8 +300,10 @@ export class ArchiveWriter {
       this.#matchedAt = goalAt;
     };
     // The first object takes the name that a late upload of the previous writer would have.
-    const isNew = bytes > 0 || isChanged || isFirst || this.#checks.notices.isAnswerDue;
-    if (isNew) await this.#append({ ...change, databases, timeMs }, entries, confirm);
+    const mustOpen = this.#notices.isAnswerDue || this.#branches.isClosed;
+    const isNew = bytes > 0 || isChanged || isFirst || mustOpen;
+    const beginning = isFirst && this.#plan !== null ? beginningOf(this.#plan) : {};
+    if (isNew) await this.#append({ ...change, ...beginning, databases, timeMs }, entries, confirm);
     else confirm();
     if (bytes >= OBJECT_BYTES || additions.some(({ hasMore }) => hasMore)) return 'full';
     return isNew ? 'written' : 'idle';
@@ -291,10 +344,37 @@ export class ArchiveWriter {
     confirm();
   }
 
+  /** Leaves a notice in each branch that the new one follows or closes. */
+  async #announce({ fork, closed }: ForkPlan): Promise<void> {
+    const { archive, branches, id: branch } = this.#taken;
+    for (const { id, newest: number } of branches) {
+      if (id !== fork.parent && closed[id]?.by !== this.#cluster) continue;
+      // The writer of that branch also finds the closing in its next check.
+      await putNotice(storeOfBranch(archive.store, id), { number, branch }).catch(
+        nullIf(isExternal),
+      );
+    }
+    this.#plan = null;
+  }
+
+  /** The record of a recovery stays while a repeated one could still take an open branch. */
   async #noteOwner(): Promise<void> {
     const { table } = this.#parts;
-    if ((await readNotes(table)).cluster !== this.#cluster)
-      await table.change(notedOwner(this.#cluster), STEP_MS);
+    const notes = await readNotes(table);
+    const survived = survivedIn(notes);
+    const keepsRecord = survived !== null && this.#branches.hasOpenBranch(survived.cluster);
+    const earlier = predecessorsIn(notes).filter((cluster) => cluster !== this.#cluster);
+    const predecessors = earlier.slice(-PREDECESSORS_MAX).join();
+    const isForked = this.#log.manifest.fork !== undefined;
+    const changes = [
+      ...noted({ writer: this.#cluster, ...(isForked && { predecessors }) }),
+      ...(keepsRecord ? [] : notedOwner(this.#cluster)),
+      ...withoutNotes('next', 'forked'),
+    ];
+    const isOwner = notes.cluster === this.#cluster || keepsRecord;
+    const isNoted =
+      isOwner && notes.writer === this.#cluster && (notes.next ?? notes.forked) === undefined;
+    if (!isNoted) await table.change(changes, STEP_MS);
     this.#isNoted = true;
   }
 
@@ -304,7 +384,7 @@ export class ArchiveWriter {
     const wornMs = this.#wornMs;
     for (const [key, archived] of Object.entries(manifest.databases))
       if (isWorn(archived, wornMs)) this.#backlogs.visit(key);
-    this.#store.noteBases(manifest);
+    this.#store.objects.noteBases(manifest);
     const databases = expired(manifest, this.#isOld);
     if (Object.keys(databases).length > 0) {
       await this.#append({ databases, timeMs }, new Map(), () => {});
@@ -370,4 +450,8 @@ export class ArchiveWriter {
         });
       }
   }
+}
+
+function beginningOf({ fork, closed, start }: ForkPlan): Pick<Step, 'fork' | 'closed'> {
+  return { fork: { ...fork, takenMs: start.sinceMs }, closed };
 }

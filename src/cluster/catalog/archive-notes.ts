@@ -14,7 +14,13 @@ const TABLE =
  * `planned` or `done`, or `begun` by release 0.3. `since` is when this cluster took its place,
  * `names` the last row of the table `names` at that time, and `retired` the groups that had ended.
  *
- * `keys` is a copy of the archive's newest keys object. Up to `reserved`, a writer may upload
+ * `source` is the branch from which it was restored, and `whole` is set if the restore has taken
+ * all of that. `forked` is when the cluster first took another one's place since it last wrote.
+ *
+ * `next` is the id of a branch that it is about to begin, and `predecessors` lists the clusters
+ * whose branches it has followed. `reported` is described in `branches/upkeep.ts`.
+ *
+ * `keys` is a copy of its branch's newest keys object. Up to `reserved`, a writer may upload
  * objects without a condition. `revision` counts the changes of these two.
  *
  * `writer` is the cluster that yields if its archive is taken over; see `takeover-watch.ts`.
@@ -37,6 +43,12 @@ export type Notes = Partial<
     | 'since'
     | 'names'
     | 'retired'
+    | 'source'
+    | 'whole'
+    | 'forked'
+    | 'next'
+    | 'predecessors'
+    | 'reported'
     | 'keys'
     | 'reserved'
     | 'writer'
@@ -57,10 +69,9 @@ export interface KeysCopy {
   readonly place: string;
   readonly name: string;
   readonly text: string;
+  /** Absent for the first branch. */
+  readonly branch?: string;
 }
-
-/** Removes the note `ahead`. */
-export const NO_LONGER_AHEAD: readonly Change[] = [["DELETE FROM archive WHERE key = 'ahead'"]];
 
 /** The log names any further loss. */
 const LOSSES_MAX = 20;
@@ -79,7 +90,12 @@ export function keysIn({ keys }: Notes): KeysCopy | null {
 
 /** Returns the statements which note that `cluster` has taken the archive over. */
 export function notedOwner(cluster: string): Change[] {
-  return [...noted({ cluster, number: '' }), ["DELETE FROM archive WHERE key = 'survived'"]];
+  return [...noted({ cluster, number: '' }), ...withoutNotes('survived')];
+}
+
+/** Returns the statements that delete some notes. */
+export function withoutNotes(...keys: readonly (keyof Notes)[]): Change[] {
+  return keys.map((key) => ['DELETE FROM archive WHERE key = ?', key]);
 }
 
 /** Reads this node's copy of the table. */
@@ -99,7 +115,8 @@ export function notedStart(nowMs: number): Change[] {
   const retired: Change = [
     "REPLACE INTO archive SELECT 'retired', json_group_array(id) FROM retired",
   ];
-  return [...noted({ since: String(nowMs) }), names, retired];
+  const forked: Change = ["INSERT OR IGNORE INTO archive VALUES ('forked', ?)", String(nowMs)];
+  return [...noted({ since: String(nowMs) }), names, retired, forked];
 }
 
 /** When a cluster took the place of an earlier one, and its last row of `names` then. */

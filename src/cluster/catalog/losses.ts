@@ -8,6 +8,9 @@ import type { Catalog, Row } from './records.ts';
 /** Each read of the catalog reads all rows, so further losses of a kind share one row. */
 export const LOSSES_MAX = 20;
 
+/** The subject of that row. */
+export const FURTHER_SUBJECT = '…';
+
 /** Release 0.7 shows the rows of its table `recovery_losses` for so long. */
 const RECOVERY_SHOWN_MS = 86_400_000;
 
@@ -40,7 +43,7 @@ export function dismissedLoss(id: number): Change[] {
 /** Returns what stands for `loss` if its kind has no room left. */
 export function furtherLoss({ file: _file, path: _path, ...loss }: Problem): Problem {
   const message = `The logs of the nodes name further losses of the kind ${loss.kind}`;
-  return { ...loss, subject: '…', message };
+  return { ...loss, subject: FURTHER_SUBJECT, message };
 }
 
 /** Reads a row of the table. */

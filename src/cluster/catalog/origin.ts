@@ -5,7 +5,7 @@
 
 import type { ClusterId } from '../../base/pure/ids.ts';
 import type { Origin } from '../local/registry.ts';
-import { noted, readNotes } from './archive-notes.ts';
+import { noted, readNotes, withoutNotes } from './archive-notes.ts';
 import type { Change } from './ask.ts';
 import type { CatalogTable } from './table.ts';
 
@@ -21,7 +21,7 @@ export function separatedFrom(clusters: readonly ClusterId[]): Change[] {
   ];
   return [
     ...noted({ origins: clusters.join() }),
-    ["DELETE FROM archive WHERE key IN ('cluster', 'number', 'keys', 'reserved')"],
+    ...withoutNotes('cluster', 'number', 'keys', 'reserved', 'next', 'predecessors', 'reported'),
     [noteSink],
     removeSinks('databases'),
     removeSinks('retired'),

@@ -28,7 +28,7 @@ export interface SurvivedLog {
  *
  * - `required`: it serves nobody until it has taken them.
  * - `optional`: none are known. It takes any that it finds at its start.
- * - `too late`: it has served clients. It neither takes them, nor writes an archive that has some.
+ * - `too late`: it has served clients. It does not take them, and reports their branch.
  * - `given up`: the operator does not want them.
  */
 export type ArchiveUse = 'required' | 'optional' | 'too late' | 'given up';
@@ -60,6 +60,10 @@ export interface Survived {
   readonly archive: ArchiveUse;
   /** The archive's last log object when the node took its changes, or null if it has not. */
   readonly takenThrough: number | null;
+  /** The branch that the node was compared with. Absent if there was none, or only the first. */
+  readonly branch?: string;
+  /** Whether the node has then got all of that branch, without a loss or a choice. */
+  readonly hasTakenAll?: boolean;
 }
 
 /** Returns the record in the catalog, if there is one. */

@@ -7,6 +7,8 @@ import type { Alarm } from '../../base/system/scope.ts';
 import { PEER_FORMAT_MIN, RELEASE_FORMAT } from '../../database/state/entry.ts';
 import { Absence } from '../../replication/host/membership/absence.ts';
 import type { Member } from '../../replication/raft/config.ts';
+import { keysIn, readNotes } from '../catalog/archive-notes.ts';
+import { notedEnd } from '../catalog/log-ends.ts';
 import { type Action, isWaiting, nextActions, type Situation } from '../catalog/next-actions.ts';
 import { mayHave, type Presence } from '../catalog/placement/placement.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
@@ -211,7 +213,9 @@ export async function align({ table, agent }: Parts, id: GroupId): Promise<void>
   const least = record.name === null ? record.begins : 0;
   try {
     const found = await held.use(({ headers }) => headers.set(record.header, HEADER_MS, least));
-    await table.change(noteHeader(id, record.header.revision, found), STEP_MS);
+    const isArchived = found.end !== undefined && keysIn(await readNotes(table)) !== null;
+    const ended = isArchived ? notedEnd(id, found.end) : [];
+    await table.change([...ended, ...noteHeader(id, record.header.revision, found)], STEP_MS);
   } catch (error) {
     if (!(error instanceof QuorliteError) || error.code !== 'not-kept') throw error;
     await table.change(abandon(id), STEP_MS);

@@ -4,6 +4,7 @@
  */
 
 import type { GroupId } from '../../base/pure/ids.ts';
+import type { Run } from '../../database/state/runs.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
 import type { NewerInArchive } from '../catalog/survived.ts';
@@ -25,6 +26,8 @@ export interface GroupState {
 export interface LogPoint {
   readonly index: Index;
   readonly digest: string;
+  /** Its run, up to this entry. Release 0.8 has not written this. */
+  readonly run?: Run | undefined;
 }
 
 /** A state that the node has of one database. */
@@ -88,6 +91,8 @@ export interface ArchiveChoice extends Subject {
 /** The result of a comparison with the archive as of its log object `through`. */
 export interface Comparison {
   readonly through: number;
+  /** The compared branch. Release 0.8 knows only the root. */
+  readonly branch?: string;
   readonly newer: readonly NewerInArchive[];
   /**
    * The lineages that mean something else in the archive than on the node. `newer` and `choices`
@@ -120,6 +125,11 @@ export interface RecoveryPlan {
 
 /** No choice was made. */
 export const NO_PREFERENCE: Preference = { all: null, byName: [] };
+
+/** Whether a comparison was made with that branch as of its log object `through`. */
+export function isOfBranch(comparison: Comparison, branch: string, through: number): boolean {
+  return comparison.through === through && (comparison.branch ?? 'root') === branch;
+}
 
 /** Whether the first start cannot do without the archive. */
 export function needsArchive({ newer, choices }: Comparison): boolean {

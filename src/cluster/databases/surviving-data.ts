@@ -4,11 +4,13 @@ import { must } from '../../base/pure/assert.ts';
 import type { QuorliteError } from '../../base/pure/errors.ts';
 import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
 import type { DatabaseMachine } from '../../database/machine/machine.ts';
+import type { Position } from '../../database/state/runs.ts';
 import { CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
 import type { KeptDatabase } from '../../replication/host/survivor.ts';
 import { isWitnessIn } from '../../replication/raft/config.ts';
 import { ALL_NOTES, type Notes } from '../catalog/archive-notes.ts';
 import { ALL_LEFT_OUT, leftOutIn, type LeftOutSince } from '../catalog/left-out.ts';
+import { ALL_ENDS, endsIn } from '../catalog/log-ends.ts';
 import { CatalogReader } from '../catalog/reader.ts';
 import type { Catalog } from '../catalog/records.ts';
 import { hashOfUsers, type Survived, survivedIn, type SurvivedLog } from '../catalog/survived.ts';
@@ -23,6 +25,8 @@ const NO_LOG = { term: 0, index: 0 };
 export interface SurvivingCatalog {
   readonly catalog: Catalog;
   readonly notes: Notes;
+  /** See `log-ends.ts`. Only the catalog of a stopped node has it. */
+  readonly ends?: ReadonlyMap<GroupId, Position>;
   /** See `left-out.ts`. Only the catalog of a stopped node has it. */
   readonly leftOut?: ReadonlyMap<GroupId, LeftOutSince>;
 }
@@ -37,8 +41,9 @@ export async function readSurvivingCatalog(machine: DatabaseMachine): Promise<Su
   );
   const [rows = []] = await reader.select([[ALL_NOTES]]);
   const [leftOut = []] = await reader.select([[ALL_LEFT_OUT]]);
+  const [ends = []] = await reader.select([[ALL_ENDS]]);
   const notes = Object.fromEntries(rows.map(({ key, value }) => [String(key), String(value)]));
-  return { catalog: await reader.read(), notes, leftOut: leftOutIn(leftOut) };
+  return { catalog: await reader.read(), notes, ends: endsIn(ends), leftOut: leftOutIn(leftOut) };
 }
 
 /** Describes a stopped node as `logsOf` does a running one. */

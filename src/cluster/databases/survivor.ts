@@ -12,13 +12,14 @@ import { Recorder } from '../../database/history/recorder.ts';
 import { HistoryStore } from '../../database/history/store.ts';
 import type { DatabaseMachine } from '../../database/machine/machine.ts';
 import {
+  drawDigits,
   openDatabase,
   type OpenDatabaseOptions,
   poolOf,
   type SqlPort,
   THREADED_SQL,
 } from '../../database/open.ts';
-import { encodeEntry, NO_BODY, NO_REPLIES } from '../../database/state/entry.ts';
+import { encodeEntry, NO_BODY, NO_REPLIES, RUN_ID_BYTES } from '../../database/state/entry.ts';
 import { SharedSqlite } from '../../database/state/shared-sqlite.ts';
 import { CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
 import { applyLog, type StoredNode } from '../../replication/host/read-catalog.ts';
@@ -223,7 +224,7 @@ async function moveLogEnds(
     });
     try {
       if ((await applyLog(machine, stored, group)) !== null) continue;
-      if (machine.applied < index) await continueAt(machine, index, clock);
+      if (machine.applied < index) await continueAt(machine, index, ports);
       moved.set(group, examineGroup(group, index, stored));
     } finally {
       await machine.close();
@@ -253,7 +254,11 @@ export function sortOut({ groups, records }: Pick<Surviving, 'groups' | 'records
   return { logs, lostCopies };
 }
 
-async function continueAt(machine: DatabaseMachine, index: Index, clock: Clock): Promise<void> {
+async function continueAt(
+  machine: DatabaseMachine,
+  index: Index,
+  { clock, sql }: RecoveryPorts,
+): Promise<void> {
   const { last } = must(machine.recorder, () => 'No recorder');
   const { digest: base, settings } = last;
   // An empty database has no time yet. History with the stamp 0 would expire at once.
@@ -266,7 +271,8 @@ async function continueAt(machine: DatabaseMachine, index: Index, clock: Clock):
     rows: null,
     newHeader: null,
   };
-  const data = encodeEntry({ ...empty, base, clockMs, settings }, NO_BODY);
+  const run = drawDigits(sql, RUN_ID_BYTES);
+  const data = encodeEntry({ ...empty, base, clockMs, settings, run }, NO_BODY);
   machine.apply([{ index, term: 0, kind: 'normal', data }], index);
   if ((await new Promise((resolve) => machine.persist(resolve))) === index) return;
   const text =

@@ -1,5 +1,7 @@
 import type { PageFile } from '../../database/history/page-file.ts';
 import type { Rebuilt } from '../../database/history/replay.ts';
+import { drawDigits } from '../../database/open.ts';
+import { DIGEST_BYTES } from '../../database/state/entry.ts';
 import { newMark, type Start } from '../../database/state/import.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
@@ -19,7 +21,7 @@ export type LoadParts = Parts & { readonly operations: Operations; readonly undo
 export interface Publication {
   readonly name: string;
   readonly pages: Pick<PageFile, 'pageCount' | 'publish'>;
-  readonly point: Pick<Rebuilt, 'settings' | 'replies'>;
+  readonly point: Pick<Rebuilt, 'settings' | 'replies' | 'ancestry'>;
   /** A patch for the settings of the database that is replaced, or for none. */
   readonly settings: Partial<DatabaseSettings>;
   /** Throws unless the name may be taken from `old`, which is null if no database has it. */
@@ -40,6 +42,7 @@ export async function publish(
 ): Promise<{ made: DatabaseRecord | null; index: number }> {
   const { agent, node, clock, operations } = parts;
   const { kind = 'load', revived, decideWithOthers, ...confirming } = operation;
+  const { settings: pragmas, replies, ancestry } = point;
   let index = 0;
   const made = await operations.run([name], false, async () => {
     const named = agent.named.get(name);
@@ -48,7 +51,7 @@ export async function publish(
     const isForced = named !== undefined && (await operations.mustForce(named, false));
     const start = await after(parts, named, isForced);
     index = begins ?? (lastIndex === 0 ? start.index : farAbove(lastIndex, parts.random));
-    const mark = newMark(clock, { index, settings: point.settings, replies: point.replies });
+    const mark = newMark(clock, { ...start, index, settings: pragmas, replies, ancestry });
     const write = async (path: string): Promise<number> => {
       await pages.publish({ disk: node.uploads.disk, clock, path }, mark);
       return mark.index;
@@ -73,11 +76,12 @@ export function settingsAnew({ stored }: DatabaseRecord): Partial<DatabaseSettin
 
 /** Returns the start of content that replaces `named`, or that gets a free name. */
 export async function after(
-  { random }: Parts,
+  { random, node }: Parts,
   named: Named | undefined,
   isForced: boolean,
 ): Promise<Start> {
-  if (named === undefined) return { index: farAbove(0, random), settings: 0 };
+  const digest = drawDigits(node.thresholds, DIGEST_BYTES);
+  if (named === undefined) return { index: farAbove(0, random), settings: 0, digest };
   const { held, record } = named;
   return held.use(async (database) => {
     if (!isForced) await database.caughtUp(STEP_MS);
@@ -91,6 +95,6 @@ export async function after(
     // no log of a database whose nodes are lost.
     const isUnknown = record.begins === 0 || (isForced && record.placement !== null);
     const index = isUnknown ? farAbove(last, random) : last + INDEX_GAP;
-    return { index, settings: database.pragmas, replies };
+    return { index, settings: database.pragmas, replies, digest };
   });
 }

@@ -3,6 +3,7 @@ import type { SpooledBytes } from '../../base/pure/spooled.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { decodeEntry, digestOf } from '../state/entry.ts';
 import { KeptReplies } from '../state/kept-replies.ts';
+import type { Ancestry } from '../state/runs.ts';
 import { withCloser } from '../state/settings.ts';
 import { entriesOf, type Point } from './block.ts';
 import { doubtfulTime, isWithin, type Moment, placeOf, provesWithin } from './moment.ts';
@@ -14,6 +15,8 @@ const BODIES_BYTES_MAX = 16_777_216;
 /** An earlier state, and the replies to the requests that had an effect on it. */
 export interface Rebuilt extends Point {
   readonly replies: KeptReplies;
+  /** Set for a state from which a new cluster may continue. A replay does not know it. */
+  readonly ancestry?: Ancestry;
 }
 
 /**

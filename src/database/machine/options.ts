@@ -11,6 +11,7 @@ import type { DatabaseLimits } from '../../sqlite/request/database-settings.ts';
 import type { RequestKey } from '../../sqlite/request/request-key.ts';
 import type { Recorder } from '../history/recorder.ts';
 import type { LongWork } from '../state/long-work.ts';
+import type { RunSource } from '../state/sequence.ts';
 import type { SharedSqlite } from '../state/shared-sqlite.ts';
 import type { FullDiskParts } from './full-disk.ts';
 import type { LargeWrites } from './room-check.ts';
@@ -47,6 +48,8 @@ export interface DatabaseMachineOptions {
   /** Default: the disk is never full. */
   readonly reserve?: FullDiskParts['reserve'] | undefined;
   readonly makeLongWork: (versions: PageVersions) => LongWork;
+  /** Default: the database begins no runs. */
+  readonly runSource?: RunSource | undefined;
   /** Default: the database has no history. */
   readonly makeRecorder?: ((main: MainFile) => Recorder | null) | undefined;
   /** See `MainFile.admitChange`. */

@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter, NO_BYTES } from '../../base/pure/bytes.ts';
+import { ByteReader, ByteWriter, NO_BYTES, toHex } from '../../base/pure/bytes.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import { decodeError, encodeError, type ErrorText } from '../../base/pure/error-table.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
@@ -9,6 +9,7 @@ import { askLeader } from '../../replication/replica/ask-leader.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import { encodeHeader, type Header, readHeader } from '../state/header.ts';
+import { encodeRuns, type Position, readRuns } from '../state/runs.ts';
 import type { DatabaseEngine } from './no-data.ts';
 import { errorOf } from './outcome-errors.ts';
 import { tryAgain } from './waiting.ts';
@@ -28,6 +29,8 @@ export interface HeadersOptions {
 export interface Revision {
   readonly revision: number;
   readonly index: Index;
+  /** Where a sealed log ends. Release 0.8 does not tell it. */
+  readonly end?: Position;
 }
 
 /** Writes the header of a database to its log, from any node. */
@@ -81,8 +84,7 @@ export class Headers {
   #askLeader(body: Uint8Array, timeoutMs: number): Promise<Revision | QuorliteError> {
     return new Promise((resolve) => {
       const answer: Respond = (error, result) => {
-        const reader = new ByteReader(result);
-        if (error === null) resolve({ revision: reader.u53(), index: reader.u53() });
+        if (error === null) resolve(readRevision(new ByteReader(result)));
         else resolve(decodeError(error, 'not-ready'));
       };
       const here = (): void => this.#onHeader(body, answer);
@@ -116,10 +118,13 @@ export class Headers {
     answer: Respond,
   ): Promise<void> {
     const { machine, replica } = this.#options;
-    const reply = new ByteWriter(16).raw(revision).u53(replica.applied).view();
+    const reply = new ByteWriter(16).raw(revision).u53(replica.applied);
     const error = isSeal ? await this.#announceCommit(timeoutMs) : null;
     await machine.recorder?.sealSynced;
-    answer(error, error === null ? reply : NO_BYTES);
+    const end = isSeal ? machine.recorder?.last : undefined;
+    if (end !== undefined)
+      reply.u53(end.index).blob(Buffer.from(end.digest, 'hex')).raw(encodeRuns(end.runs));
+    answer(error, error === null ? reply.view() : NO_BYTES);
   }
 
   /**
@@ -146,4 +151,11 @@ export class Headers {
       },
     });
   }
+}
+
+function readRevision(reader: ByteReader): Revision {
+  const found = { revision: reader.u53(), index: reader.u53() };
+  if (reader.left === 0) return found;
+  const end = { index: reader.u53(), digest: toHex(reader.blob()), runs: readRuns(reader) };
+  return { ...found, end };
 }

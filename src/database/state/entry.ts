@@ -1,8 +1,8 @@
 /**
  * An entry of the log, little endian:
  *
- *     u8     format                4 if it uses blobs, 3 if it sets the header, 2 with other
- *                                  optional fields, else 1
+ *     u8     format                5 if it begins a run, 4 if it uses blobs, 3 if it sets the
+ *                                  header, 2 with other optional fields, else 1
  *     u8     flags                 bit mask: 1 begins a transaction, 2 ends a transaction,
  *                                  4 nodes take a snapshot here, to compare their databases
  *     u8     compression           0 none, 1 zstd
@@ -14,11 +14,13 @@
  *     16 B   state                 digest of the previous entry
  *     varint header bytes          total length of the optional fields, which are indented below;
  *                                  readers skip any further fields that they do not know
- *       blobs                      a varint length, then the uses (blobs/use.ts); format 4 only
+ *       blobs                      a varint length, then the uses (blobs/use.ts); from format 4 on,
+ *                                  and in format 5 empty if the entry uses none
+ *       8 B    run                 the id of the run that the entry begins (runs.ts); format 5 only
  *       replies                    stored replies for retries (kept-replies.ts); from format 2 on
  *       varint group               group id of the replacement database; only if `settings >= 4`
  *       header                     a varint length, then the header (header.ts); from format 3 on,
- *                                  and in format 4 empty if the entry sets none
+ *                                  and from format 4 on empty if the entry sets none
  *       u8     compression         compression of the changed rows; absent if not recorded
  *       rows                       a varint length, then the changed rows (sqlite/rows/layout.ts)
  *     body                         changed byte ranges (sqlite/pages/ranges.ts), possibly
@@ -31,7 +33,7 @@
 import { hash } from 'node:crypto';
 
 import { assert } from '../../base/pure/assert.ts';
-import { ByteReader, ByteWriter, NO_BYTES } from '../../base/pure/bytes.ts';
+import { ByteReader, ByteWriter, NO_BYTES, toHex } from '../../base/pure/bytes.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { encodeHeader, type Header, readHeader } from './header.ts';
 import { type KeptReply, readReplies, writeReplies } from './reply-clients.ts';
@@ -39,7 +41,7 @@ import { closedBy, hasCloser, settingsByte, settingsFrom } from './settings.ts';
 import { compress, decompress, looksRandom } from './zstd.ts';
 
 /** The newest log entry format that this version of quorlite can read and write. */
-export const ENTRY_FORMAT = 4;
+export const ENTRY_FORMAT = 5;
 
 /**
  * What this release announces as `Hello.entryFormat`. It is raised by every release that stores
@@ -49,6 +51,15 @@ export const RELEASE_FORMAT = 9;
 
 /** The `RELEASE_FORMAT` of the oldest release that `membership/admission.ts` accepts as a peer. */
 export const PEER_FORMAT_MIN = 7;
+
+/** The `RELEASE_FORMAT` from which leaders begin runs. */
+export const RUNS_FORMAT = 9;
+
+/** The size of the id of a run. */
+export const RUN_ID_BYTES = 8;
+
+/** The newest format of releases 0.6 to 0.8. It has no runs. */
+const ENTRY_FORMAT_BLOBS = 4;
 
 /** The newest format of releases 0.3 to 0.5. It has no blobs. */
 const ENTRY_FORMAT_HEADER = 3;
@@ -61,7 +72,9 @@ const ENTRY_FORMAT_LEAST = 1;
 
 /** Offset of the variable header fields, which follow the fixed-size part. */
 const HEADER_AT = 29;
-const DIGEST_BYTES = 16;
+
+/** The size of a digest. */
+export const DIGEST_BYTES = 16;
 
 /** The encoding of an empty list of optional header fields: just a length byte of 0. */
 const NO_FIELDS = Uint8Array.of(0);
@@ -117,6 +130,8 @@ export interface EntryHeader {
   readonly newHeader: Header | null;
   /** The encoded uses of blobs, if there are any. `blobFieldOf` reads them. */
   readonly blobs?: Uint8Array | undefined;
+  /** The id of the run that the entry begins, if it does not continue that of the entry before. */
+  readonly run?: string | undefined;
 }
 
 /** The changes of an entry in their stored, possibly compressed form. */
@@ -208,25 +223,37 @@ export function encodeEntry(header: EntryHeader, { compression, bytes }: PackedB
 
 /** Returns the uses of blobs in an encoded entry, or null. It reads nothing else. */
 export function blobFieldOf(data: Uint8Array): Uint8Array | null {
-  if (data[0] !== ENTRY_FORMAT) return null;
-  return new ByteReader(new ByteReader(data, HEADER_AT).blob()).blob();
+  if (data[0] !== ENTRY_FORMAT_BLOBS && data[0] !== ENTRY_FORMAT) return null;
+  const field = new ByteReader(new ByteReader(data, HEADER_AT).blob()).blob();
+  return field.length === 0 && data[0] === ENTRY_FORMAT ? null : field;
 }
 
-function formatOf({ blobs, newHeader }: EntryHeader): number {
-  if (blobs !== undefined) return ENTRY_FORMAT;
+/** Returns the id of the run that an encoded entry begins, if any. It reads nothing else. */
+export function runIn(data: Uint8Array): string | undefined {
+  if (data[0] !== ENTRY_FORMAT) return undefined;
+  const fields = new ByteReader(new ByteReader(data, HEADER_AT).blob());
+  fields.blob();
+  return toHex(fields.raw(RUN_ID_BYTES));
+}
+
+function formatOf({ run, blobs, newHeader }: EntryHeader): number {
+  if (run !== undefined) return ENTRY_FORMAT;
+  if (blobs !== undefined) return ENTRY_FORMAT_BLOBS;
   return newHeader === null ? ENTRY_FORMAT_FIELDS : ENTRY_FORMAT_HEADER;
 }
 
 function fieldsOf(
-  { replies, rows, newHeader, blobs }: EntryHeader,
+  { replies, rows, newHeader, blobs, run }: EntryHeader,
   closer: GroupId | null,
 ): Uint8Array {
   const writer = new ByteWriter(1024);
-  if (blobs !== undefined) writer.blob(blobs);
+  const hasAllFields = blobs !== undefined || run !== undefined;
+  if (hasAllFields) writer.blob(blobs ?? NO_BYTES);
+  if (run !== undefined) writer.raw(Buffer.from(run, 'hex'));
   writeReplies(writer, replies);
   if (closer !== null) writer.varint(closer);
   if (newHeader !== null) writer.blob(encodeHeader(newHeader));
-  else if (blobs !== undefined) writer.blob(NO_BYTES);
+  else if (hasAllFields) writer.blob(NO_BYTES);
   if (rows !== null) writer.u8(rows.compression).blob(rows.bytes);
   return new ByteWriter(writer.length + 8).blob(writer.view()).view();
 }
@@ -247,6 +274,7 @@ export function decodeEntry(data: Uint8Array): DecodedEntry | 'newer' | null {
   const base = Buffer.from(reader.raw(DIGEST_BYTES)).toString('hex');
   const fields = new ByteReader(reader.blob());
   if (format > ENTRY_FORMAT_HEADER) fields.blob();
+  const run = format > ENTRY_FORMAT_BLOBS ? toHex(fields.raw(RUN_ID_BYTES)) : undefined;
   const replies = format > ENTRY_FORMAT_LEAST ? readReplies(fields) : NO_REPLIES;
   const closer = hasCloser(settings) ? fields.varint() : 0;
   const stored = format > ENTRY_FORMAT_FIELDS ? new ByteReader(fields.blob()) : null;
@@ -259,7 +287,7 @@ export function decodeEntry(data: Uint8Array): DecodedEntry | 'newer' | null {
   if (flags > (FLAG.begins | FLAG.ends | FLAG.holds) || cipher !== 0) return 'newer';
   const body = unpackBody({ compression, bytes });
   if (body === null || body === 'newer') return body;
-  return {
+  const entry = {
     begins: (flags & FLAG.begins) !== 0,
     ends: (flags & FLAG.ends) !== 0,
     holds: (flags & FLAG.holds) !== 0,
@@ -271,6 +299,7 @@ export function decodeEntry(data: Uint8Array): DecodedEntry | 'newer' | null {
     newHeader,
     body,
   };
+  return run === undefined ? entry : { ...entry, run };
 }
 
 /** Whether `data` is an entry that does not end its transaction. It does not unpack the body. */

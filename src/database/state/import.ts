@@ -10,6 +10,7 @@ import { ReadAhead } from '../../sqlite/pages/read-ahead.ts';
 import type { StateMark } from '../../sqlite/pages/state-record.ts';
 import { KeptReplies } from './kept-replies.ts';
 import { factsOf } from './metadata.ts';
+import { type Ancestry, runsAfter } from './runs.ts';
 import { FIRST_STATE } from './sequence.ts';
 
 /** Options of `importFile`. */
@@ -33,13 +34,19 @@ export interface Start {
   readonly settings: number;
   /** The replies to earlier requests that the content may include. Default: none. */
   readonly replies?: KeptReplies | undefined;
+  /** A random digest, which tells the content from any other at that index. Default: zeros. */
+  readonly digest?: string;
+  /** The states that the content is known to contain. Default: none. */
+  readonly ancestry?: Ancestry | undefined;
 }
 
 /** Returns the mark of content that has no history. */
-export function newMark(clock: Clock, { index, settings, replies }: Start): StateMark {
+export function newMark(clock: Clock, start: Start): StateMark {
+  const { index, settings, replies, digest = FIRST_STATE.digest, ancestry = [] } = start;
+  const runs = runsAfter(ancestry, null);
   const clockMs = Math.floor(clock.calendar());
   const kept = (replies ?? new KeptReplies()).movedTo(index);
-  return { index, ...factsOf({ ...FIRST_STATE, clockMs, settings }, kept) };
+  return { index, ...factsOf({ ...FIRST_STATE, digest, clockMs, settings, runs }, kept) };
 }
 
 /** Converts a SQLite file to the initial snapshot of a Raft group. */

@@ -1,7 +1,8 @@
-import { ByteReader, ByteWriter } from '../../base/pure/bytes.ts';
+import { ByteReader, ByteWriter, NO_BYTES } from '../../base/pure/bytes.ts';
 import type { CheckpointInfo, StateMark } from '../../sqlite/pages/state-record.ts';
 import { encodeHeader, readHeader } from './header.ts';
 import { KeptReplies } from './kept-replies.ts';
+import { encodeRuns, hasRuns, NO_RUNS, readRuns } from './runs.ts';
 import { FIRST_STATE, type State } from './sequence.ts';
 import { closedBy, hasCloser, settingsByte, settingsFrom } from './settings.ts';
 
@@ -12,12 +13,13 @@ import { closedBy, hasCloser, settingsByte, settingsFrom } from './settings.ts';
  * - One byte of settings flags, as in a log entry (entry.ts).
  * - Only if that byte is 4 or more: the replication group id of the new database (53-bit integer).
  * - The stored replies, which are used to answer retried requests (see kept-replies.ts).
- * - Only if the database has a header: a varint length, then the header (see header.ts).
+ * - Only if the database has a header or runs: a varint length, then any header (see header.ts).
+ * - Only if it has runs: those (see runs.ts).
  */
 
 /** Encodes the digest and metadata to store with a checkpoint. */
 export function factsOf(
-  { digest, clockMs, settings, header }: State,
+  { digest, clockMs, settings, header, runs }: State,
   replies: KeptReplies,
 ): CheckpointInfo {
   const kept = replies.encode();
@@ -25,6 +27,8 @@ export function factsOf(
   if (hasCloser(settingsByte(settings))) writer.u53(closedBy(settings));
   writer.raw(kept);
   if (header !== null) writer.blob(encodeHeader(header));
+  else if (hasRuns(runs)) writer.blob(NO_BYTES);
+  if (hasRuns(runs)) writer.raw(encodeRuns(runs));
   return { digest: Buffer.from(digest, 'hex'), metadata: writer.view() };
 }
 
@@ -40,6 +44,9 @@ export function stateOf(mark: StateMark | null): {
   const byte = reader.u8();
   const settings = settingsFrom(byte, hasCloser(byte) ? reader.u53() : 0);
   const replies = KeptReplies.decode(reader);
-  const header = reader.left > 0 ? readHeader(new ByteReader(reader.blob())) : null;
-  return { start: { index: mark.index, digest, clockMs, settings, header, ends: true }, replies };
+  const stored = reader.left > 0 ? reader.blob() : NO_BYTES;
+  const header = stored.length > 0 ? readHeader(new ByteReader(stored)) : null;
+  const runs = reader.left > 0 ? readRuns(reader) : NO_RUNS;
+  const { index } = mark;
+  return { start: { index, digest, clockMs, settings, header, ends: true, runs }, replies };
 }

@@ -14,6 +14,7 @@ import {
   type PackedBody,
 } from './entry.ts';
 import type { Header } from './header.ts';
+import { ancestryOf, NO_RUNS, type Runs, runsAfter } from './runs.ts';
 
 /** The database's metadata as of one log entry. */
 export interface State {
@@ -25,10 +26,20 @@ export interface State {
   readonly header: Header | null;
   /** Whether the entry was the last of its transaction. */
   readonly ends: boolean;
+  readonly runs: Runs;
 }
 
 /** The header fields that the caller supplies for a new entry. */
-export type Fields = Omit<EntryHeader, 'base'>;
+export type Fields = Omit<EntryHeader, 'base' | 'run'>;
+
+/** What one process needs to give the entries of one log their runs. It outlasts a sleep. */
+export interface RunSource {
+  /** The digest of the last entry that the process has made, or null. */
+  lastDigest: string | null;
+  /** Whether all members can read an entry that begins a run. */
+  isSupported(): boolean;
+  drawId(): string;
+}
 
 /** An entry that this node created as leader. It gets its index when it is added to the log. */
 interface Own extends State, Pick<Fields, 'holds' | 'replies' | 'rows'> {
@@ -54,6 +65,7 @@ export const FIRST_STATE: State = {
   settings: 0,
   header: null,
   ends: true,
+  runs: NO_RUNS,
 };
 
 /**
@@ -74,8 +86,11 @@ export class Sequence {
   /** How many of the entries in `#own` have been appended to the log. */
   #addedCount = 0;
   readonly #recent = new RecentDigests();
+  readonly #runSource: RunSource | null;
 
-  constructor(start: State) {
+  /** Without `runSource`, the entries that this node makes begin no run. */
+  constructor(start: State, runSource: RunSource | null = null) {
+    this.#runSource = runSource;
     this.#last = start;
     this.#complete = start;
     this.#earlier = start;
@@ -148,8 +163,9 @@ export class Sequence {
     // Here and in `take`, the fields are listed, because spreading them is much slower.
     const { begins, ends, holds, clockMs, settings, replies, rows, newHeader, blobs } = fields;
     const base = this.#tip.digest;
+    const run = this.#nextRun();
     const data = encodeEntry(
-      { begins, ends, holds, clockMs, settings, base, replies, rows, newHeader, blobs },
+      { begins, ends, holds, clockMs, settings, base, replies, rows, newHeader, blobs, run },
       body,
     );
     const isChange = body.bytes.length > 0;
@@ -162,11 +178,13 @@ export class Sequence {
       settings,
       header,
       ends,
+      runs: runsOfNext(this.#tip, run),
       holds,
       replies,
       rows,
       isChange,
     };
+    if (this.#runSource !== null) this.#runSource.lastDigest = digest;
     this.#own.push(own);
     this.#tip = own;
     return data;
@@ -206,9 +224,21 @@ export class Sequence {
     if (base !== this.#last.digest) throw this.#diverged(index, base);
     const drops = begins && this.isOpen;
     const header = entry.newHeader ?? this.#last.header;
-    this.#advance({ index, digest: digestOf(data), clockMs, settings, header, ends });
+    const runs = runsOfNext(this.#last, entry.run);
+    this.#advance({ index, digest: digestOf(data), clockMs, settings, header, ends, runs });
     this.#tip = this.#last;
     return { clockMs, ends, holds, replies, rows, isChange: body.length > 0, body, drops };
+  }
+
+  /** Returns the id of the run that the next entry must begin, if any. */
+  #nextRun(): string | undefined {
+    const source = this.#runSource;
+    if (source === null) return undefined;
+    const { digest, runs } = this.#tip;
+    if (runs.id !== null) return digest === source.lastDigest ? undefined : source.drawId();
+    // The run before must end at a known index, which an entry gets only when it is appended.
+    const isPlaced = this.#addedCount === this.#own.length;
+    return isPlaced && source.isSupported() ? source.drawId() : undefined;
   }
 
   #advance(state: State): void {
@@ -230,6 +260,14 @@ export class Sequence {
         'If so, replace this node. Keep its data directory',
     );
   }
+}
+
+/** Returns the runs after the entry that follows `state`. `run` is the one that it begins. */
+export function runsOfNext(
+  state: Pick<State, 'index' | 'digest' | 'runs'>,
+  run: string | undefined,
+): Runs {
+  return run === undefined ? state.runs : runsAfter(ancestryOf(state), run);
 }
 
 function decodeOrThrow(index: Index, data: Uint8Array): DecodedEntry {

@@ -133,7 +133,16 @@ class Comparer {
     }
     const catalog = this.#chooseCatalog(newer);
     const through = lastWritten(manifest);
-    return { through, newer, strangers, catalog, choices, losses: this.#losses };
+    const { branch } = this.#sides.survived;
+    return {
+      through,
+      ...(branch !== undefined && { branch }),
+      newer,
+      strangers,
+      catalog,
+      choices,
+      losses: this.#losses,
+    };
   }
 
   async #choose(

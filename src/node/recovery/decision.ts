@@ -50,14 +50,19 @@ export type RecoveryDecision =
 
 const RESTORE = 'restore a new cluster from the archive (quorlite help recovery.md)';
 
+const WITHOUT = 'add --accept-loss';
+const WITH_ITS_BRANCH =
+  'add --prefer archive to take what it has archived, or --accept-loss to go on without that';
+
 /** Returns what `quorlite recover` does. */
 export function decideRecovery(remains: Remains): RecoveryDecision {
   const { own, others, comparison, earlier, acceptsLoss } = remains;
-  if (remains.successor !== null && !acceptsLoss)
+  const hasChosen = acceptsLoss || (comparison !== null && remains.preference.all !== null);
+  if (remains.successor !== null && !hasChosen)
     return refuse(
       `its cluster was replaced by cluster ${remains.successor}. Use or recover that one. ` +
         'To read the data of this node, add --separate. ' +
-        'If nothing is left of that cluster, add --accept-loss',
+        `If nothing is left of that cluster, ${comparison === null ? WITHOUT : WITH_ITS_BRANCH}`,
     );
   const living = livingCluster(own, others);
   if (living !== null) return refuse(living);

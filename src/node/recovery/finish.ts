@@ -6,26 +6,39 @@
 
 import { must } from '../../base/pure/assert.ts';
 import { hasCode, messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import type { GroupId } from '../../base/pure/ids.ts';
 import { restoreWhenRoom } from '../../base/system/restore-room.ts';
+import { Archive } from '../../cluster/archive/branches/archive.ts';
+import { ROOT } from '../../cluster/archive/branches/records.ts';
+import { openGroupsIn } from '../../cluster/archive/catalog-changes.ts';
 import type { Access } from '../../cluster/archive/encrypted-store.ts';
 import { lastWritten } from '../../cluster/archive/manifest.ts';
+import type { HasState } from '../../cluster/archive/newer.ts';
+import { knownPositionOf } from '../../cluster/archive/positions.ts';
+import type { Reader } from '../../cluster/archive/reader.ts';
 import { isPassing } from '../../cluster/archive/restore-cluster.ts';
 import { reportRestoreLoss } from '../../cluster/archive/restore-losses.ts';
-import { openArchive } from '../../cluster/archive/restore.ts';
+import { readingArchive } from '../../cluster/archive/restore.ts';
 import { notedStart, readNotes } from '../../cluster/catalog/archive-notes.ts';
 import { endLostPeriods } from '../../cluster/catalog/lost-periods.ts';
-import { notedSurvived } from '../../cluster/catalog/survived.ts';
+import { notedSurvived, type Survived } from '../../cluster/catalog/survived.ts';
 import { skipLostTenures } from '../../cluster/catalog/tenures.ts';
 import { STEP_MS } from '../../cluster/control/parts.ts';
 import type { ClusterParts } from '../../cluster/databases/cluster-parts.ts';
-import { type Comparison, needsArchive } from '../../cluster/databases/recovery-plan.ts';
+import {
+  type Comparison,
+  isOfBranch,
+  needsArchive,
+} from '../../cluster/databases/recovery-plan.ts';
 import { endRecovery, type Recovery, saveRecovery } from '../../cluster/databases/recovery.ts';
 import { makePages } from '../../cluster/history/local-history.ts';
 import { statesInHistory } from '../../database/history/log-blocks.ts';
 import { timeText } from '../../database/history/moment.ts';
+import { type Ancestry, ancestryOf, contains } from '../../database/state/runs.ts';
 import { isLost } from '../../volume/past/lost-files.ts';
 import { takeCatalog } from './archived-catalog.ts';
 import { compareWithArchive } from './compare.ts';
+import { branchesToCompare } from './compared-branch.ts';
 import {
   keepOtherDatabase,
   noteMissedPeriods,
@@ -88,7 +101,9 @@ async function openCompared(
   let archive: ComparedArchive;
   try {
     if (access === null) throw new QuorliteError('configuration', 'the node lacks --archive');
-    const reader = await openArchive(access);
+    const { reader, branch } = await readingArchive(access, () =>
+      readBranch(parts, access, survived),
+    );
     if (reader.manifest.cluster !== survived.cluster)
       throw new QuorliteError(
         'wrong-cluster',
@@ -96,7 +111,11 @@ async function openCompared(
       );
     const source = {
       reader,
-      survived,
+      survived: {
+        ...survived,
+        branch,
+        ...(branch !== (survived.branch ?? ROOT) && { takenThrough: null }),
+      },
       makePages: (bytes: number) => makePages(parts, bytes),
       survivingState: (key: string) => survivingState(parts, key),
     };
@@ -116,14 +135,46 @@ async function openCompared(
   return archive;
 }
 
+/** Reads the branch that the command has compared, or else the cluster's own. */
+async function readBranch(
+  { table }: RecoveryParts,
+  access: Access,
+  survived: Survived,
+): Promise<{ reader: Reader; branch: string }> {
+  const archive = await Archive.open(access);
+  const compared = archive.branches.find(({ id }) => id === survived.branch);
+  const [branch] = compared
+    ? [compared]
+    : branchesToCompare(archive, await readNotes(table), [survived.cluster]);
+  return { reader: await archive.read({}, branch), branch: branch.id };
+}
+
+/** The command has saved each database, so its runs are known without waking it. */
+async function statesOf(parts: RecoveryParts, groups: readonly GroupId[]): Promise<HasState> {
+  const ancestries = new Map<GroupId, Ancestry>();
+  for (const group of groups) {
+    const position = await knownPositionOf(parts, group);
+    if (position !== null) ancestries.set(group, ancestryOf(position));
+  }
+  const isInHistory = statesInHistory(parts.node.history);
+  return (group, state) => {
+    const isListed = state.run !== undefined && contains(ancestries.get(group) ?? [], [state.run]);
+    return isListed || isInHistory(group, state);
+  };
+}
+
 /** Compares only if the command has not seen the archive as it is now. */
 async function comparisonWith(
-  { plan, agent, table, node }: RecoveryParts,
+  parts: RecoveryParts,
   archive: Omit<ComparedArchive, 'comparison'>,
 ): Promise<Comparison> {
-  if (plan.comparison?.through === lastWritten(archive.reader.manifest)) return plan.comparison;
+  const { plan, agent, table } = parts;
+  const { manifest } = archive.reader;
+  const { cluster, branch = ROOT } = archive.survived;
+  if (plan.comparison !== null && isOfBranch(plan.comparison, branch, lastWritten(manifest)))
+    return plan.comparison;
   const found = { catalog: agent.catalog, notes: await readNotes(table) };
-  const hasState = statesInHistory(node.history);
+  const hasState = await statesOf(parts, openGroupsIn(manifest, cluster));
   return await compareWithArchive({
     ...plan,
     archive,
@@ -185,7 +236,7 @@ async function takeFromArchive(parts: RecoveryParts, archive: ComparedArchive): 
       await takeArchivedVolume(parts, archive, choice);
 }
 
-/** Notes that the cluster has all that it wants of the archive, and so may take it over. */
+/** Notes that the cluster has all that it wants of the archive, and so may close its branch. */
 async function endComparison(parts: RecoveryParts, archive: ComparedArchive): Promise<void> {
   const { agent, table, clock, recovery } = parts;
   const { damage, manifest } = archive.reader;
@@ -196,7 +247,10 @@ async function endComparison(parts: RecoveryParts, archive: ComparedArchive): Pr
     await reportRestoreLoss(parts, `${loss}, because ${damage}`);
   }
   const takenThrough = lastWritten(manifest);
-  const survived = notedSurvived({ ...archive.survived, archive: 'too late', takenThrough });
+  const { choices, losses } = archive.comparison;
+  const hasTakenAll = losses.length === 0 && choices.every(({ otherPast }) => otherPast === null);
+  const taken = { archive: 'too late', takenThrough, hasTakenAll } as const;
+  const survived = notedSurvived({ ...archive.survived, ...taken });
   const nowMs = clock.calendar();
   const changes = [...survived, ...notedStart(nowMs), ...endLostPeriods(nowMs)];
   // `noteRecovery` has skipped no tenures if only the archive had volumes.

@@ -17,6 +17,7 @@ import { openSaved } from '../../database/history/past.ts';
 import type { SavedPages } from '../../database/history/recorder.ts';
 import { HistoryStore } from '../../database/history/store.ts';
 import { PinnedFiles } from '../../database/pinned/files.ts';
+import { type Ancestry, ancestryOf, contains } from '../../database/state/runs.ts';
 import { reconcile } from '../../replication/host/groups/make-replica.ts';
 import { scratchPathIn } from '../../replication/host/survivor.ts';
 import type { Index } from '../../replication/raft/entry.ts';
@@ -53,6 +54,8 @@ export class KeptGroups {
   readonly #unusable: ReadonlySet<GroupId>;
   /** The group and the digest of each checkpoint that was opened. */
   readonly #checkpoints = new Set<string>();
+  /** The last state of each line that was opened, by its group. */
+  readonly #ancestries = new Map<GroupId, Ancestry[]>();
   #temporaries = 0;
 
   constructor(survivor: Survivor) {
@@ -81,11 +84,15 @@ export class KeptGroups {
     this.history.close();
   }
 
-  /** It knows only the checkpoints of groups that were opened. */
+  /** It knows only the runs and checkpoints of groups that were opened, or have ended. */
   readonly hasState: HasState = (group, state) => {
     const isIn = (blocks: Iterable<StoredBlock>): boolean =>
       digestIn(blocks, state.index) === state.digest;
+    const { run } = state;
+    const end = this.survivor.found.ends?.get(group);
+    const known = [...(this.#ancestries.get(group) ?? []), ...(end ? [ancestryOf(end)] : [])];
     return (
+      (run !== undefined && known.some((ancestry) => contains(ancestry, [run]))) ||
       this.#checkpoints.has(`${group} ${state.digest}`) ||
       isIn(this.#logOf(group)) ||
       isIn(this.pinned.blocksOf(group)) ||
@@ -145,6 +152,10 @@ export class KeptGroups {
         : await openFiles(this.pinned.path, String(group));
       add(aside, { store: NO_HISTORY, log: this.pinned.blocksOf(group), isLiving: false });
     }
+    this.#ancestries.set(
+      group,
+      lines.map(({ ancestry }) => ancestry),
+    );
     const opened = stack.move();
     return { record, lines, [Symbol.dispose]: () => opened.dispose() };
   }

@@ -2,7 +2,7 @@
 
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { LogPoint } from '../../cluster/databases/recovery-plan.ts';
-import { entriesOf, type Point } from '../../database/history/block.ts';
+import { entriesOf, type KeptEntry, type Point } from '../../database/history/block.ts';
 import type { StoredBlock } from '../../database/history/history-file.ts';
 import { digestIn } from '../../database/history/log-blocks.ts';
 import { LATEST } from '../../database/history/moment.ts';
@@ -11,8 +11,15 @@ import { forward, rebuild, startsOf, type StateSource } from '../../database/his
 import { coversIndex, type IndexRange, joinRanges } from '../../database/history/ranges.ts';
 import { checkpointOf } from '../../database/history/recorder.ts';
 import { type Rebuilt, Replay } from '../../database/history/replay.ts';
-import { decodeEntry } from '../../database/state/entry.ts';
+import { decodeEntry, digestOf, runIn } from '../../database/state/entry.ts';
 import { stateOf } from '../../database/state/metadata.ts';
+import {
+  type Ancestry,
+  ancestryOf,
+  ancestryUpTo,
+  type Position,
+} from '../../database/state/runs.ts';
+import { runsOfNext } from '../../database/state/sequence.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { DamagedPage, PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import type { Scanned } from '../../volume/past/cut.ts';
@@ -38,6 +45,7 @@ export class KeptLine {
   readonly #entries: readonly IndexRange[];
   #ranges: readonly IndexRange[] = [];
   #lastCommit: Index | null = null;
+  #ancestry: Ancestry | null = null;
   #isCondemned = false;
 
   constructor({ store, log, isLiving, ...source }: LineParts) {
@@ -72,6 +80,12 @@ export class KeptLine {
     return this.#lastCommit;
   }
 
+  /** The ancestry of the last state. */
+  get ancestry(): Ancestry {
+    this.#ancestry ??= ancestryOf(this.#positionAt(this.last));
+    return this.#ancestry;
+  }
+
   async learn(): Promise<void> {
     if (this.#isCondemned) return;
     const starts = await startsOf(this.#source);
@@ -99,10 +113,15 @@ export class KeptLine {
 
   /** Returns the last state at or before `index` that has a digest, if the line shows it. */
   pointAt(index: Index): LogPoint | null {
-    if (index === this.checkpoint.index) return { index, digest: this.checkpoint.digest };
     const { store, group } = this.#source;
-    const digest = digestIn(store.entries(group, index - 1), index);
-    return digest === null ? null : { index, digest };
+    const isSaved = index === this.checkpoint.index;
+    const digest = isSaved
+      ? this.checkpoint.digest
+      : digestIn(store.entries(group, index - 1), index);
+    if (digest === null) return null;
+    const isSearched = this.checkpoint.index <= index && index < this.last;
+    const ancestry = isSearched ? ancestryOf(this.#positionAt(index)) : this.ancestry;
+    return { index, digest, run: ancestryUpTo(ancestry, index).at(-1) };
   }
 
   /** Returns the stamp of an entry, if the line has that entry. */
@@ -144,8 +163,9 @@ export class KeptLine {
   }
 
   /** Makes `pages` a complete copy of a state. */
-  rebuild(index: Index, pages: PageFile): Promise<Rebuilt> {
-    return asCorrupt(rebuild(this.#source, { ...LATEST, index }, pages));
+  async rebuild(index: Index, pages: PageFile): Promise<Rebuilt> {
+    const point = await asCorrupt(rebuild(this.#source, { ...LATEST, index }, pages));
+    return { ...point, ancestry: ancestryUpTo(this.ancestry, point.index) };
   }
 
   /** The size of the checkpoint. */
@@ -154,22 +174,39 @@ export class KeptLine {
   }
 
   #findLastCommit(): Index {
-    const { store, group } = this.#source;
     let lastCommit = this.#lastSavedCommit;
-    let read = this.checkpoint.index;
     let hasChanges = false;
-    for (const stored of store.entries(group, read)) {
-      const block = stored.from.index <= read && read < stored.to.index ? stored.read() : null;
-      for (const { index, data } of block === null ? [] : entriesOf(block)) {
-        const entry = read < index && index <= this.last ? decodeEntry(data) : null;
-        if (entry === null || entry === 'newer') continue;
-        read = index;
-        hasChanges = (hasChanges && !entry.begins) || entry.body.length > 0;
-        if (hasChanges && entry.ends) lastCommit = index;
-        hasChanges &&= !entry.ends;
-      }
+    for (const { index, data } of this.#entriesAfterCheckpoint()) {
+      const entry = decodeEntry(data);
+      if (entry === null || entry === 'newer') continue;
+      hasChanges = (hasChanges && !entry.begins) || entry.body.length > 0;
+      if (hasChanges && entry.ends) lastCommit = index;
+      hasChanges &&= !entry.ends;
     }
     return lastCommit;
+  }
+
+  /** Returns the last state at or before `last`, which must not precede the checkpoint. */
+  #positionAt(last: Index): Position {
+    let position: Position = stateOf(this.#source.saved.mark).start;
+    for (const { index, data } of this.#entriesAfterCheckpoint()) {
+      if (index > last) break;
+      position = { index, digest: digestOf(data), runs: runsOfNext(position, runIn(data)) };
+    }
+    return position;
+  }
+
+  *#entriesAfterCheckpoint(): Generator<KeptEntry> {
+    const { store, group } = this.#source;
+    let read = this.checkpoint.index;
+    for (const stored of store.entries(group, read)) {
+      const block = stored.from.index <= read && read < stored.to.index ? stored.read() : null;
+      for (const entry of block === null ? [] : entriesOf(block)) {
+        if (entry.index <= read || entry.index > this.last) continue;
+        read = entry.index;
+        yield entry;
+      }
+    }
   }
 }
 

@@ -8,6 +8,8 @@ import { copiesPathIn } from '../../cluster/databases/recovery.ts';
 import { makePages, rebuildIn, withSource } from '../../cluster/history/local-history.ts';
 import { LATEST } from '../../database/history/moment.ts';
 import { checkpointOf } from '../../database/history/recorder.ts';
+import { stateOf } from '../../database/state/metadata.ts';
+import { ancestryOf } from '../../database/state/runs.ts';
 import type { StatePlace } from '../../sqlite/pages/state-directory.ts';
 import type { RebuiltPages } from '../../volume/past/moment.ts';
 import type { RecoveryParts } from './replace.ts';
@@ -30,9 +32,11 @@ export async function ownPagesOf(
   const record = databases.get(state.group) ?? retired.get(state.group);
   if (record === undefined) throw new QuorliteError('not-kept', 'its database was replaced');
   // The command has saved each database at the end of its log, so that state needs no history.
-  return await withSource(parts, record, (source) => {
+  return await withSource(parts, record, async (source) => {
     const end = checkpointOf(source.saved);
-    return rebuildIn(parts, { ...source, end }, { ...LATEST, index: end.index });
+    const ancestry = ancestryOf(stateOf(source.saved.mark).start);
+    const rebuilt = await rebuildIn(parts, { ...source, end }, { ...LATEST, index: end.index });
+    return { ...rebuilt, point: { ...rebuilt.point, ancestry } };
   });
 }
 

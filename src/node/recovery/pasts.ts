@@ -1,6 +1,6 @@
 /**
- * Says whether a state of the node and the archive lie on one past. Each entry names the digest of
- * the one before, so one log follows another exactly if it passes through that one's last digest.
+ * Says whether a state of the node and the archive lie on one past. Their runs show that. Without
+ * runs, one log follows another if it is seen to pass through that one's last digest.
  *
  * One past is proven, and never assumed: a side's state is given up without a question only if the
  * other side's log is seen to pass through it. Group numbers, log indexes and times prove nothing,
@@ -9,13 +9,14 @@
 
 import type { GroupId } from '../../base/pure/ids.ts';
 import { nullIf } from '../../base/system/failures.ts';
-import { type ArchivedLog, digestInArchive } from '../../cluster/archive/digests.ts';
-import { keyOf } from '../../cluster/archive/manifest.ts';
-import type { ComparedNode } from '../../cluster/archive/newer.ts';
+import { ancestryInArchive, type Archived, keyOf } from '../../cluster/archive/manifest.ts';
+import { type ComparedNode, lastPointOf } from '../../cluster/archive/newer.ts';
+import { type ArchivedLog, digestInArchive } from '../../cluster/archive/older/digests.ts';
 import type { Reader } from '../../cluster/archive/reader.ts';
 import type { Survived } from '../../cluster/catalog/survived.ts';
 import type { ConsistentState, LogPoint } from '../../cluster/databases/recovery-plan.ts';
 import { FIRST_DIGEST } from '../../database/state/entry.ts';
+import { contains } from '../../database/state/runs.ts';
 
 /**
  * With `uncommitted`, the node's log has gone another way only after the last entry that the node
@@ -39,10 +40,13 @@ export async function pastsOf(
   const { databases } = reader.manifest;
   const key = keyOf(survived.cluster, group);
   const archived = databases[key];
-  const archivedEnd = archived?.spans.at(-1)?.end;
+  const archivedEnd = lastPointOf(archived);
+  const last = databases[keyOf(survived.cluster, offered)];
+  // A recovery of another node may have continued the state in a new group.
+  if (last !== undefined && listsRun(last, end)) return 'one';
   if (archived === undefined || archivedEnd === undefined) {
     // The node's group may have replaced the archive's, which its history must show.
-    const replacedEnd = databases[keyOf(survived.cluster, offered)]?.spans.at(-1)?.end;
+    const replacedEnd = lastPointOf(last);
     const isProven = offered < group && replacedEnd !== undefined && hasState(offered, replacedEnd);
     return isProven ? 'one' : 'two';
   }
@@ -62,13 +66,15 @@ export function hasGoneOn({ logs }: Survived, { states, end }: ConsistentState):
   return end.index > (logs[states[0].group]?.index ?? Infinity);
 }
 
-async function passesThrough(
-  reader: Reader,
-  log: ArchivedLog,
-  { index, digest }: LogPoint,
-): Promise<boolean> {
+async function passesThrough(reader: Reader, log: ArchivedLog, state: LogPoint): Promise<boolean> {
+  if (listsRun(log.archived, state)) return true;
+  const { index, digest } = state;
   const { spans } = log.archived;
   const isKnown = spans.some(({ point, end }) => point.digest === digest || end.digest === digest);
   if (isKnown || digest === FIRST_DIGEST) return true;
   return (await digestInArchive(reader, log, index)) === digest;
+}
+
+function listsRun(archived: Archived, { run }: LogPoint): boolean {
+  return run !== undefined && contains(ancestryInArchive(archived), [run]);
 }

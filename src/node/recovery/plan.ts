@@ -3,6 +3,7 @@
 import { must } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
+import { type BranchId, ROOT } from '../../cluster/archive/branches/records.ts';
 import { lastWritten } from '../../cluster/archive/manifest.ts';
 import { laterCatalogOf, newerInArchive } from '../../cluster/archive/newer.ts';
 import type { Reader } from '../../cluster/archive/reader.ts';
@@ -11,6 +12,7 @@ import type { ArchiveUse, NewerInArchive, Survived } from '../../cluster/catalog
 import {
   type ArchiveChoice,
   type Comparison,
+  isOfBranch,
   NO_PREFERENCE,
   type OwnSubject,
   type Preference,
@@ -43,8 +45,12 @@ export interface Planned {
 /** Plans with the node alone, or with an archive too. */
 export interface Planner {
   readonly alone: Planned;
-  /** The survivor must know the archive's writer. @throws {QuorliteError} `disk`, `disk-full` */
-  withArchive(reader: Reader): Promise<Planned>;
+  /**
+   * The writer of the branch must be the survivor's cluster, or have replaced that.
+   *
+   * @throws {QuorliteError} `disk`, `disk-full`
+   */
+  withArchive(reader: Reader, branch: BranchId): Promise<Planned>;
 }
 
 /** @throws {QuorliteError} `disk-full` if the earlier states do not fit; `disk`, `wrong-version` */
@@ -61,12 +67,13 @@ export async function plannerFor(survivor: Survivor, request: PlanRequest): Prom
     const survived = survivor.survivedFor(writer);
     return survived && withDigests(survived, kept);
   };
-  const withArchive = async (reader: Reader): Promise<Planned> => {
+  const withArchive = async (reader: Reader, branch: BranchId): Promise<Planned> => {
     const { manifest } = reader;
-    const survived = must(
-      survivedFor(manifest.cluster),
-      () => 'The writer of the archive is unknown',
-    );
+    const cluster = must(manifest.cluster, () => 'The branch has no writer');
+    const known = must(survivedFor(cluster), () => 'The writer of the archive is unknown');
+    const isSame = known.cluster === cluster && (known.branch ?? ROOT) === branch;
+    const takenThrough = isSame ? known.takenThrough : null;
+    const survived = { ...known, cluster, branch, takenThrough, isPresumed: false };
     if (acceptsLoss || survived.archive === 'given up') {
       const laterCatalog = laterCatalogOf(manifest, survived, found);
       return {
@@ -83,7 +90,8 @@ export async function plannerFor(survivor: Survivor, request: PlanRequest): Prom
       hasState,
       preference,
     };
-    const compared = earlierComparison(survivor, reader) ?? (await compareWithArchive(sides));
+    const compared =
+      earlierComparison(survivor, reader, branch) ?? (await compareWithArchive(sides));
     return { plan: { ...plan, comparison: compared }, survived, newer: compared.newer };
   };
   const earlier = acceptsLoss ? comparison : (unfinished?.plan?.comparison ?? null);
@@ -122,9 +130,14 @@ export async function planAtStart(
 }
 
 /** A choice between two pasts can be changed until the first start has begun. */
-function earlierComparison({ unfinished }: Survivor, { manifest }: Reader): Comparison | null {
+function earlierComparison(
+  { unfinished }: Survivor,
+  { manifest }: Reader,
+  branch: BranchId,
+): Comparison | null {
   const comparison = unfinished?.plan?.comparison ?? null;
-  if (unfinished === null || comparison?.through !== lastWritten(manifest)) return null;
+  if (unfinished === null || comparison === null) return null;
+  if (!isOfBranch(comparison, branch, lastWritten(manifest))) return null;
   const hasChoice = comparison.choices.some(({ otherPast }) => otherPast !== null);
   return hasChoice && !unfinished.isNoted ? null : comparison;
 }

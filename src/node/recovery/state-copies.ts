@@ -4,6 +4,7 @@ import { finished } from '../../base/disk/task.ts';
 import { CleanupStack } from '../../base/pure/cleanup-stack.ts';
 import type { PageFile } from '../../database/history/page-file.ts';
 import { factsOf, stateOf } from '../../database/state/metadata.ts';
+import { runsAfter } from '../../database/state/runs.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import { openCopy, readPages } from '../../sqlite/pages/copy.ts';
 import type { StatePlace } from '../../sqlite/pages/state-directory.ts';
@@ -17,11 +18,11 @@ export function copyPathIn(folder: string, group: number | string): string {
 
 /** Durably replaces the file at `place`. The pages must not be used afterwards. */
 export async function saveCopy(place: StatePlace, { pages, point }: RebuiltPages): Promise<void> {
-  const { index, replies } = point;
+  const { index, replies, ancestry = [] } = point;
   if (place.disk.exists(place.path)) place.disk.remove(place.path);
   await pages.publish(place, {
     index,
-    ...factsOf({ ...point, header: null, ends: true }, replies),
+    ...factsOf({ ...point, header: null, ends: true, runs: runsAfter(ancestry, null) }, replies),
   });
 }
 
@@ -41,5 +42,5 @@ export async function loadCopy(
   pages.pageCount = pageCount;
   const { start, replies } = stateOf(copy.mark);
   unused.move();
-  return { pages, point: { ...start, replies } };
+  return { pages, point: { ...start, replies, ancestry: start.runs.earlier } };
 }

@@ -57,11 +57,7 @@ export function spanWith({ spans }: Keyed, index: Index): Span | undefined {
 }
 
 /** Returns `position`, or that of the next base if only headers lie between them, or null. */
-async function storedIndex(
-  { store }: Reader,
-  group: Keyed,
-  position: Index,
-): Promise<Index | null> {
+async function storedIndex(reader: Reader, group: Keyed, position: Index): Promise<Index | null> {
   const span = spanWith(group, position);
   if (span !== undefined && span.isDamaged !== true) return position;
   const next = group.spans.find(
@@ -69,7 +65,7 @@ async function storedIndex(
   );
   // Every commit of a volume has an idempotency key, and so leaves a reply.
   if (next?.hasReplies === true) {
-    const replies = await readReplies(store, next).catch(nullIf('corrupt'));
+    const replies = await readReplies(reader.holderOf(next).store, next).catch(nullIf('corrupt'));
     if (replies !== null && replies.lastIndex <= position) return next.point.index;
   }
   return span === undefined ? null : position;
@@ -77,11 +73,11 @@ async function storedIndex(
 
 /** Takes a scan across a gap to the base of `span`. Returns whether the gap has no commit. */
 async function enter(
-  { store }: Reader,
+  reader: Reader,
   span: Span,
   { labels, bounds }: { readonly labels: LabelScan; readonly bounds: ScanBounds },
 ): Promise<boolean> {
-  const { last, lastIndex } = await readReplies(store, span);
+  const { last, lastIndex } = await readReplies(reader.holderOf(span).store, span);
   const isEmpty = lastIndex <= labels.read.index;
   const label = last && labelOf(last);
   labels.point = span.point;

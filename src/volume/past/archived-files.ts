@@ -2,7 +2,7 @@
 
 import { problemsOf } from '../../base/pure/problems/list.ts';
 import { isTransient } from '../../base/system/failures.ts';
-import type { Reader } from '../../cluster/archive/reader.ts';
+import type { ArchivedBlobs } from '../../cluster/archive/blobs/archived-blobs.ts';
 import type { Parts } from '../../cluster/control/parts.ts';
 import type { BlobId } from '../../database/blobs/format.ts';
 import { liveBlobsIn } from '../../database/blobs/rows.ts';
@@ -23,13 +23,13 @@ const PATHS = `WITH RECURSIVE up(parent, path) AS (
  */
 export async function fetchBlobs(
   parts: Parts,
-  reader: Reader,
+  archived: ArchivedBlobs,
   { volume, pages }: { readonly volume: string; readonly pages: PageFile },
 ): Promise<void> {
   const { node, clock, scope, logger } = parts;
   const pace = new Pace(clock, scope.signal);
   const blobs = node.blobs.ofVolume(volume);
-  const damaged = await reader.blobs.copyTo(blobs, liveBlobsIn(pages), pace);
+  const damaged = await archived.copyTo(blobs, liveBlobsIn(pages), pace);
   if (damaged.size === 0) return;
   // This stores the loss. If a node is silent, the check in the background does so later.
   for (const ref of liveBlobsIn(pages).filter(({ id }) => damaged.has(id)))

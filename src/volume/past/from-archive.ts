@@ -179,7 +179,7 @@ function filesBeside(
     groups: groupsIn(reader.manifest).filter(
       ({ key }) => clusterOf(key) === clusterOf(metadata.key),
     ),
-    blobs: reader.blobs,
+    blobs: reader.blobsOfGroup(metadata),
     scan: (group, position, bounds) => scanArchive({ reader, group, onDamage }, position, bounds),
     rebuild: (group, index) => rebuildExactly(source, choiceOf({ group, index })),
   };

@@ -64,6 +64,14 @@ export const LOSS_PROBLEMS = {
     ends: { by: 'dismissal' },
     page: 'mend-the-archive.md',
   },
+  'archive-branch': {
+    level: 'warning',
+    check: 'archive',
+    title: 'Another branch of the archive has writes that this cluster lacks',
+    remedy: 'Save what you need from that branch. Dismissing this loss gives the branch up',
+    ends: { by: 'dismissal' },
+    page: 'archive.md',
+  },
   'archive-uncompared': {
     level: 'warning',
     check: 'archive',

@@ -1,0 +1,144 @@
+/**
+ * Each past has its own *branch*: a folder that is a whole archive. This file says which branch is
+ * the present one. Nothing here does I/O.
+ *
+ * - A branch *closes* another through a log object. An object after that opens the other again.
+ * - A closed branch is *settled* if its writes are contained in a later one, or were dismissed.
+ *   Only a settled branch is ever deleted.
+ */
+
+import type { ClusterId } from '../../../base/pure/ids.ts';
+import { PREDECESSORS_MAX } from '../../../replication/journal/lineage.ts';
+import type { Manifest } from '../manifest.ts';
+
+/** `ROOT`, or twelve hexadecimal digits. */
+export type BranchId = string;
+
+/** The branch of the first writer. Its objects lie directly in the archive's place. */
+export const ROOT: BranchId = 'root';
+
+/** Where a branch begins. */
+export interface Fork {
+  /** The branch that served until `sinceMs`, or null if that is lost. */
+  readonly parent: BranchId | null;
+  readonly reason: 'restore' | 'recovery' | 'divergence';
+  readonly sinceMs: number;
+  /** The parent's groups of which the cluster had further writes, by their keys. */
+  readonly cut: readonly string[];
+  /** The databases that the cluster had, and the parent had not heard of. */
+  readonly added: readonly string[];
+}
+
+/** Says that a branch is not the present one, unless it has a log object after `through`. */
+export interface Closing {
+  readonly through: number;
+  /** The writer of the closed branch, or null if the branch could not be read. */
+  readonly cluster: ClusterId | null;
+  readonly by: ClusterId;
+  readonly atMs: number;
+  /** Null while the branch may have writes that the operator has not given up. */
+  readonly settledMs: number | null;
+  /** Set if it is settled because a later branch has all its writes. */
+  readonly isContained?: true;
+}
+
+/** What one branch says about the others. */
+export type Closings = Readonly<Record<BranchId, Closing>>;
+
+/** A branch that has a log, or has had one. */
+export interface BranchFacts {
+  readonly id: BranchId;
+  /** The highest number of a log object or a summary, whether or not it can be read. */
+  readonly newest: number;
+  /** Null if the branch cannot be read. */
+  readonly manifest: Manifest | null;
+}
+
+/** Returns what closes a branch, or null if it is open. */
+export function closingOf(all: readonly BranchFacts[], branch: BranchFacts): Closing | null {
+  const { id, newest } = branch;
+  const writer = writerOf(branch);
+  // The root of an emptied place begins anew, maybe for another cluster.
+  const applies = ({ through, cluster }: Closing): boolean =>
+    through >= newest && (cluster === null || writer === null || cluster === writer);
+  return strongestOf(closingsOf(all, id).filter(applies));
+}
+
+/** Returns the branches that nothing closes, oldest first. */
+export function openIn<B extends BranchFacts>(all: readonly B[]): B[] {
+  return oldestFirst(all.filter((branch) => closingOf(all, branch) === null));
+}
+
+/** Whether a branch may be deleted once its retention has passed. */
+export function isSettled(all: readonly BranchFacts[], branch: BranchFacts): boolean {
+  return (closingOf(all, branch)?.settledMs ?? null) !== null;
+}
+
+/** Returns a branch and those that have served before it, newest first. */
+export function lineOf<B extends BranchFacts>(all: readonly B[], head: B): B[] {
+  const line: B[] = [];
+  let next: B | undefined = head;
+  while (next !== undefined && !line.includes(next)) {
+    const parent: BranchId | null | undefined = next.manifest?.fork?.parent;
+    line.push(next);
+    next = all.find(({ id }) => id === parent);
+  }
+  return line;
+}
+
+/** Returns the cluster that has replaced `cluster` and when, or null if none has. */
+export function successorOf(
+  all: readonly BranchFacts[],
+  cluster: ClusterId,
+): Pick<Closing, 'by' | 'atMs'> | null {
+  if (openIn(all).some((branch) => writerOf(branch) === cluster)) return null;
+  const closings = Object.values(mergedClosings(all, null));
+  const own = closings.filter((one) => one.cluster === cluster && one.by !== cluster);
+  const [last] = own.sort((a, b) => b.atMs - a.atMs);
+  if (last !== undefined) return last;
+  // Up to release 0.8, a successor went on in the same log.
+  const { replaced = [], cluster: by = null } = all.find(({ id }) => id === ROOT)?.manifest ?? {};
+  const atMs = replaced.find((one) => one.cluster === cluster)?.atMs;
+  return atMs === undefined || by === null ? null : { by, atMs };
+}
+
+/**
+ * Returns the closings that the branch `keeper` repeats, so that they outlast the branches that
+ * have made them. Those of the last deleted branches stay, for a writer that returns late.
+ */
+export function mergedClosings(all: readonly BranchFacts[], keeper: BranchId | null): Closings {
+  const ids = new Set(all.flatMap(({ manifest }) => Object.keys(manifest?.closed ?? {})));
+  const kept: [BranchId, Closing][] = [];
+  const gone: [BranchId, Closing][] = [];
+  for (const id of ids) {
+    const branch = all.find((one) => one.id === id);
+    const closing = closingOf(all, branch ?? { id, newest: 0, manifest: null });
+    if (closing === null || id === keeper) continue;
+    (branch === undefined ? gone : kept).push([id, closing]);
+  }
+  gone.sort(([, a], [, b]) => a.atMs - b.atMs);
+  return Object.fromEntries([...gone.slice(-PREDECESSORS_MAX), ...kept]);
+}
+
+/** Returns the cluster that writes a branch, if that is known. */
+export function writerOf({ manifest }: BranchFacts): ClusterId | null {
+  return manifest?.cluster ?? null;
+}
+
+/** Sorts branches by their beginnings. Those that cannot be read come after the root. */
+export function oldestFirst<B extends BranchFacts>(branches: readonly B[]): B[] {
+  const sinceMsOf = ({ id, manifest }: B): number =>
+    manifest?.fork?.sinceMs ?? (id === ROOT ? 0 : 1);
+  return branches.toSorted((a, b) => sinceMsOf(a) - sinceMsOf(b) || (a.id < b.id ? -1 : 1));
+}
+
+function closingsOf(all: readonly BranchFacts[], id: BranchId): Closing[] {
+  return all.flatMap(({ manifest }) => manifest?.closed?.[id] ?? []);
+}
+
+/** Prefers the closing that has settled the branch first, and then the first one. */
+function strongestOf(closings: readonly Closing[]): Closing | null {
+  const rankOf = ({ settledMs }: Closing): number => settledMs ?? Number.MAX_SAFE_INTEGER;
+  const [first = null] = closings.toSorted((a, b) => rankOf(a) - rankOf(b) || a.atMs - b.atMs);
+  return first;
+}
