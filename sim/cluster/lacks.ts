@@ -1,11 +1,9 @@
 /** What the archive is known to lack must show: in a restore, and in the lag of its writer. */
 
 import { QuorliteError } from '../../src/base/pure/errors.ts';
-import { changeTo } from '../../src/cluster/archive/catalog-changes.ts';
 import { type Choice, chooseByName } from '../../src/cluster/archive/choose.ts';
 import { groupsIn, type Keyed } from '../../src/cluster/archive/holders.ts';
 import { groupOf, type Manifest } from '../../src/cluster/archive/manifest.ts';
-import { catalogOf } from '../../src/cluster/catalog/contents.ts';
 import { LATEST, timeText } from '../../src/database/history/moment.ts';
 import type { Seen, States } from './states.ts';
 import type { World } from './world.ts';
@@ -55,20 +53,13 @@ function firstMissing(states: States, { key, spans, begins }: Keyed): Seen | und
   return all.find(({ index, sum }) => index > end && sum !== own?.sum);
 }
 
-/** Returns the manifest as the first log object of another cluster would leave it. */
+/** Returns the manifest as a cluster of release 0.8 would leave it when it takes the log over. */
 function takenOver(manifest: Manifest): Manifest {
-  const { databases } = changeTo(manifest, {
-    cluster: 'f'.repeat(32),
-    catalog: catalogOf({ databases: [], operations: [] }),
-    matched: null,
-    names: new Map(),
-    leftOut: new Set(),
-    start: null,
-    inherited: new Map(),
-    timeMs: manifest.timeMs + 1,
-    isOld: () => false,
+  const rows = Object.entries(manifest.databases).map(([key, row]) => {
+    const isCut = row.ending === null && row.endedMs !== null;
+    return [key, isCut ? { ...row, ending: 'cut' } : row] as const;
   });
-  return { ...manifest, databases: { ...manifest.databases, ...databases } };
+  return { ...manifest, databases: Object.fromEntries(rows) };
 }
 
 function choiceAt(manifest: Manifest, name: string, clockMs: number): Choice | null {

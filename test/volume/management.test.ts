@@ -13,7 +13,7 @@ import { runProgram } from '../cluster/program.ts';
 import { Machines } from '../cluster/run/machines.ts';
 import { createVolumes } from './attached-machines.ts';
 import { says } from './commands.ts';
-import { describe, IDLE, nextStart, processTests, sh, step, VOLUME } from './volume-test.ts';
+import { describe, IDLE, logs, nextStart, processTests, sh, step, VOLUME } from './volume-test.ts';
 
 const test = processTests(
   import.meta.filename,
@@ -328,4 +328,31 @@ test('the printed undo takes back the volume that was named', async () => {
   await says(machines, printed.replace(/^.*To undo this: quorlite /s, '').trim());
   await says(machines, 'volume cat file --volume data', /^0: new/);
   await says(machines, 'volume cat file --volume more', /^0: old/);
+});
+
+test('an application starts once the files of its left-out volume are accepted', async () => {
+  await using machines = await Machines.make(1);
+  const home = machines.path(0);
+  const first = machines.start(0, VOLUME, IDLE);
+  await nextStart(machines);
+  await sh(home, "echo 1 > data/plain; sqlite3 data/lost.db 'CREATE TABLE t (n)' '.backup copy'");
+  await says(machines, 'volume accept data --yes', /^1: .*it is not left out/);
+  // The journal cannot rebuild a database that has begun with a copy.
+  await using db = machines.client();
+  await db.databases.load('lost', `${home}/copy`);
+  await nextStart(machines);
+  first.signal('SIGTERM');
+  await first.ended();
+  await sh(`${home}/quorlite-data`, 'rm -rf history pinned databases/$(ls -v databases | tail -1)');
+  await says(machines, 'recover --data quorlite-data --yes', /^0: .*left out/s);
+
+  const node = machines.start(0, VOLUME, IDLE);
+  await logs(node, /Cannot mount the volume data: .* run: quorlite volume accept data/);
+  await says(machines, 'volume accept data', /^[12]: .*--yes/);
+  await says(machines, 'volume accept data --yes', /^1: .*database lost .*"force"/);
+  await says(machines, 'database drop lost --force --yes');
+  await says(machines, 'volume accept data --yes', /^0: Accepted.*"lost.db" has lost its/s);
+  await nextStart(machines);
+  assert.equal(await sh(home, 'cat data/plain'), '1');
+  await says(machines, 'status', /volume data may have missing files/);
 });

@@ -92,7 +92,7 @@ export const CONSISTENT_BUGS: Readonly<Record<string, Bug>> = {
   },
   'consistent: a left-out volume is forked': {
     story: 'consistent/left-out/commands',
-    edits: [['volume/service/snapshots.ts', '(only.length === 0) await', '(false) await']],
+    edits: [['volume/service/snapshots.ts', "{ kind: 'copy', only });", "{ kind: 'undo' });"]],
   },
   'consistent: the last state of a left-out volume is restored': {
     story: 'consistent/left-out/commands',
@@ -100,19 +100,21 @@ export const CONSISTENT_BUGS: Readonly<Record<string, Bug>> = {
   },
   'consistent: a left-out volume is forked after its drop': {
     story: 'consistent/left-out/commands',
-    edits: [['volume/tables/left-out.ts', 'await wasLeftOut(parts, metadata)', 'false']],
+    edits: [['volume/past/from-history.ts', "kind === 'restore' ?", 'true ?']],
   },
   'consistent: an undo ends that a volume is left out': {
     story: 'consistent/left-out/commands',
-    edits: [['volume/past/restore-attempt.ts', "beginLeftOut(load.made, 'beginning')", '[]']],
+    edits: [['volume/past/restore-attempt.ts', '...this.#leftOut, ', '']],
   },
   'consistent: a second recovery gives a left-out volume a past': {
     story: 'consistent/left-out/commands',
-    edits: [['volume/tables/left-out.ts', "since === 'recovery'", 'jumps.length > 0']],
+    edits: [['volume/tables/left-out.ts', "since === 'recovery' && ", '']],
   },
   'consistent: a recovery takes a left-out volume from the archive': {
     story: 'consistent/left-out/recovered',
-    edits: [['volume/past/from-archive.ts', 'choice.archived.isLeftOut === true', 'false']],
+    edits: [
+      ['volume/past/from-archive.ts', "choice.archived.isLeftOut && 'beginning'", 'undefined'],
+    ],
   },
   'consistent: a restored cluster mounts a left-out volume': {
     story: 'consistent/left-out/restored',
@@ -134,7 +136,19 @@ export const CONSISTENT_BUGS: Readonly<Record<string, Bug>> = {
   },
   'consistent: a recovery goes back to a left-out volume': {
     story: 'consistent/left-out/replaced',
-    edits: [['node/recovery/own-subjects.ts', "leftOut?.get(id) !== 'beginning'", 'true']],
+    edits: [['node/recovery/own-subjects.ts', 'allowsUse(leftOut.get(id), past)', 'true']],
+  },
+  'consistent: a load of the metadata ends that a volume is left out': {
+    story: 'consistent/left-out/commands',
+    edits: [['cluster/control/operations.ts', '...marks, ', '']],
+  },
+  'consistent: a left-out volume of plain files has a past': {
+    story: 'consistent/left-out/accepted',
+    edits: [['volume/past/from-history.ts', 'purpose?.only.length === 0', 'false']],
+  },
+  'consistent: accepted files keep the positions of a left-out volume': {
+    story: 'consistent/left-out/accepted-recovered',
+    edits: [['volume/service/manage/accept.ts', 'storePositions(positions), ', '']],
   },
   'consistent: a load on the node hides the other past': {
     story: 'survivor/one-database/forgotten-drop',

@@ -30,6 +30,9 @@ import {
 } from './gates.ts';
 import { type Lag, LagScene, type MissedOperation } from './lags.ts';
 import {
+  acceptAfterRecovery,
+  acceptInRestoredCluster,
+  acceptOneOfTwo,
   loseRestoreOfLeftOut,
   recoverLeftOutAgain,
   restoreIncompleteFork,
@@ -89,6 +92,9 @@ export const CONSISTENT_STORIES: readonly Story[] = [
   lagStory('left-out/restored', restoreLeftOutVolume, LEFT_OUT, ARCHIVED),
   lagStory('left-out/incomplete-fork', restoreIncompleteFork, LEFT_OUT, ARCHIVED),
   lagStory('left-out/replaced', loseRestoreOfLeftOut, LEFT_OUT),
+  lagStory('left-out/accepted', acceptOneOfTwo, LEFT_OUT),
+  lagStory('left-out/accepted-recovered', acceptAfterRecovery, LEFT_OUT, ARCHIVED),
+  lagStory('left-out/accepted-restored', acceptInRestoredCluster, LEFT_OUT, ARCHIVED),
   lagStory('aimed/checkpoint', outrunMetadata, AIMED, NO_HISTORY),
   lagStory('aimed/snapshot', replaceFiles, AIMED, NO_HISTORY),
   lagStory('aimed/unstored', replaceUnstoredFiles, AIMED, NO_HISTORY),

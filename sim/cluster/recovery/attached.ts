@@ -1,5 +1,5 @@
 import { parentOf } from '../../../src/base/disk/replace-file.ts';
-import { LEFT_OUT_REMEDY } from '../../../src/cluster/catalog/left-out.ts';
+import { leftOutRemedy } from '../../../src/cluster/catalog/left-out.ts';
 import { volumeOf } from '../../../src/cluster/catalog/volume-rules.ts';
 import { type AttachScene, valueOf } from '../attach/scene.ts';
 import { blobFilesOf } from '../blobs/model.ts';
@@ -75,7 +75,7 @@ export async function recoverDamaged(scene: AttachScene): Promise<void> {
   scene.expect(databases.has(holder.metadata), 'one damaged file has taken its volume back');
   scene.expect(databases.get(damaged)?.jumps.length === 0, 'the log has repaired the damage');
   scene.expect(blobFilesOf(survivor).size > 0, 'the blobs of the volume are gone');
-  scene.expectRefused(await scene.attach(survivor, 'shop'), LEFT_OUT_REMEDY);
+  scene.expectRefused(await scene.attach(survivor, 'shop'), leftOutRemedy('shop'));
   const losses = survivor.running?.node.databases.recoveryLosses ?? [];
   const isReported = losses.some((text) => text.startsWith('The volume shop is left out'));
   scene.expect(isReported, `the node reports only: ${losses.join()}`);

@@ -13,6 +13,7 @@ import { count, filePath, flag, oneOf, text } from '../options/value.ts';
 import { storedSettingOptions } from '../options/volume-settings.ts';
 import { NAME } from './name-argument.ts';
 import type {
+  VolumeAcceptOptions,
   VolumeCreateOptions,
   VolumeDropOptions,
   VolumeEraseOptions,
@@ -139,6 +140,21 @@ const ERASE: CommandSpec<VolumeEraseOptions> = {
   run: async (options, name) => (await import('./manage.ts')).runErase(options, String(name)),
 };
 
+const ACCEPT: CommandSpec<VolumeAcceptOptions> = {
+  name: 'accept',
+  summary: 'Use the files of a volume that a recovery has left out, as they are.',
+  notes:
+    'Files may be missing, or of different times. Other volumes and the archive keep all that\n' +
+    `they have. ${NEEDS_ALL}`,
+  argument: NAME,
+  options: {
+    yes: option(flag(), { about: 'do not ask for confirmation', default: 'false' }),
+    ...accessOptions,
+  },
+  envPrefix: 'QUORLITE_VOLUME_ACCEPT_',
+  run: async (options, name) => (await import('./manage.ts')).runAccept(options, String(name)),
+};
+
 /** Adds them to the command `volume`. */
 export function addManageCommands(group: Command, onExit: (code: number) => void): void {
   addCommand(group, CREATE, onExit);
@@ -148,4 +164,5 @@ export function addManageCommands(group: Command, onExit: (code: number) => void
   addCommand(group, DROP, onExit);
   addCommand(group, UNDROP, onExit);
   addCommand(group, ERASE, onExit);
+  addCommand(group, ACCEPT, onExit);
 }

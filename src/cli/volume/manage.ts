@@ -1,4 +1,4 @@
-/** `quorlite volume create`, `set`, `fork`, `drop`, `undrop` and `erase`, with their exit codes. */
+/** `quorlite volume create`, `set`, `fork`, `drop`, `undrop`, `erase` and `accept`. */
 
 import { isOutcomeUnknown } from '../../base/pure/error-table.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
@@ -25,6 +25,7 @@ import { givenSettings } from '../options/volume-settings.ts';
 import { resolveAllDropped, resolveDropped, resolveVolume } from './claims.ts';
 import { openFolder } from './folder-source.ts';
 import type {
+  VolumeAcceptOptions,
   VolumeCreateOptions,
   VolumeDropOptions,
   VolumeEraseOptions,
@@ -123,6 +124,18 @@ export async function runErase(options: VolumeEraseOptions, name: string): Promi
     say(`Erased ${ids.length === 0 ? 'the excluded files of the former volume' : what} ${volume}.`);
   }
   return say('A node that is down deletes its copy and its excluded files when it returns.');
+}
+
+/** Accepts the files of a left-out volume. It asks for confirmation unless `--yes` is given. */
+export async function runAccept(options: VolumeAcceptOptions, name: string): Promise<number> {
+  await using port = await connectToAll(options);
+  const volume = await resolveVolume(port, name);
+  const doubt = 'Some may be missing, or of different times.';
+  if (!options.yes && !(await confirm(`Use the files of ${volume} as they are? ${doubt}`)))
+    throw unconfirmed(`accept the files of ${name}`);
+  await send(port, 'accept', JSON.stringify({ volume }));
+  say(`Accepted the files of the volume ${volume} as they are. ${doubt}`);
+  return say('Check them with the application, and then dismiss the loss in: quorlite status');
 }
 
 function sayCopied({ omitted }: VolumeOutcome, line: string): number {

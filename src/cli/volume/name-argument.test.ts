@@ -29,7 +29,7 @@ const WITH_PATH = ['ls', 'diff', 'cat', 'export'];
 const WITHOUT_PATH = ['status', 'compact', 'restore'];
 
 test("a volume's name is the first argument", async (t) => {
-  for (const verb of [...WITHOUT_PATH, 'create', 'set', 'drop', 'undrop'])
+  for (const verb of [...WITHOUT_PATH, 'create', 'set', 'drop', 'undrop', 'accept'])
     assert.deepEqual(await parse(t, `${verb} shop`), ['shop', null]);
   for (const verb of [...WITH_PATH, 'fork', 'mount', 'unmount'])
     assert.deepEqual(await parse(t, `${verb} shop a`), ['shop', 'a']);

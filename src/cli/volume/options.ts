@@ -26,6 +26,9 @@ export interface VolumeEraseOptions extends AccessOptions {
   readonly yes: boolean;
 }
 
+/** Options of `quorlite volume accept`. */
+export type VolumeAcceptOptions = AccessOptions & { readonly yes: boolean };
+
 /** Options of `quorlite volume undrop`. */
 export interface VolumeUndropOptions extends AccessOptions {
   readonly id: number | null;

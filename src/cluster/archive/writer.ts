@@ -13,7 +13,6 @@ import {
   type Start,
   withoutNotes,
 } from '../catalog/archive-notes.ts';
-import { ALL_LEFT_OUT, leftOutIn } from '../catalog/left-out.ts';
 import type { Catalog } from '../catalog/records.ts';
 import { survivedIn } from '../catalog/survived.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
@@ -246,7 +245,6 @@ export class ArchiveWriter {
       ({ holder }) => holder,
     );
     const names = new Map(groups.map((group) => [group, rows.get(group) ?? []]));
-    const leftOut = leftOutIn(groups.length === 0 ? [] : await table.select(ALL_LEFT_OUT));
     const previousMs = this.#log.manifest.timeMs;
     const timeMs = timeAfter(previousMs, node.clock.calendar());
     if (timeMs < previousMs && matched === null) node.clock.noteAhead(previousMs);
@@ -255,7 +253,7 @@ export class ArchiveWriter {
       catalog,
       matched,
       names,
-      leftOut,
+      leftOut: catalog.leftOut,
       start: this.#startOfPast,
       inherited: this.#plan?.inherited ?? new Map(),
       timeMs,

@@ -4,6 +4,7 @@ import type { GroupId } from '../../base/pure/ids.ts';
 import { hexadecimal } from '../../base/pure/prng.ts';
 import { isTransient } from '../../base/system/failures.ts';
 import type { Index } from '../../replication/raft/entry.ts';
+import { passLeftOut } from '../catalog/left-out.ts';
 import { notRestored, unknownDatabase } from '../catalog/names.ts';
 import { unlessOutdated } from '../catalog/placement/check.ts';
 import { idsIn } from '../catalog/placement/placement.ts';
@@ -32,6 +33,11 @@ export interface Request extends Omit<Beginning, 'token' | 'copy'> {
   readonly copy: (Omit<Content, 'kind'> & { like: GroupId | null; patch: object }) | null;
   /** If set, it decides the operation, in one transaction with others. A rejection aborts it. */
   readonly decideWithOthers?: ((staged: StagedOperation) => Promise<void>) | undefined;
+  /**
+   * Whether the copy is the metadata of a state that programs may get. Otherwise a left-out volume
+   * stays so. `decideWithOthers` must see to that itself.
+   */
+  readonly endsLeftOut?: true | undefined;
 }
 
 /** An operation whose copy a majority has. */
@@ -219,8 +225,11 @@ export class Operations {
     if (request.decideWithOthers !== undefined)
       return await request.decideWithOthers({ token, made: id, begins });
     await content.room?.confirm();
+    const predecessor = request.old ?? request.revived ?? null;
+    const marks = request.endsLeftOut ? [] : passLeftOut(agent.catalog, predecessor, id);
+    const decision = [...marks, ...decide(token, begins)];
     for (;;) {
-      const phase = (await table.change(decide(token, begins), STEP_MS)).rows[0]?.['phase'];
+      const phase = (await table.change(decision, STEP_MS)).rows[0]?.['phase'];
       if (phase === 'decided') return;
       await this.settle([request.name ?? ''], STEP_MS);
       if (!agent.catalog.databases.has(id) || request.kind === 'restore') throw aborted();

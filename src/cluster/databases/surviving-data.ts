@@ -9,7 +9,6 @@ import { CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
 import type { KeptDatabase } from '../../replication/host/survivor.ts';
 import { isWitnessIn } from '../../replication/raft/config.ts';
 import { ALL_NOTES, type Notes } from '../catalog/archive-notes.ts';
-import { ALL_LEFT_OUT, leftOutIn, type LeftOutSince } from '../catalog/left-out.ts';
 import { ALL_ENDS, endsIn } from '../catalog/log-ends.ts';
 import { CatalogReader } from '../catalog/reader.ts';
 import type { Catalog } from '../catalog/records.ts';
@@ -27,8 +26,6 @@ export interface SurvivingCatalog {
   readonly notes: Notes;
   /** See `log-ends.ts`. Only the catalog of a stopped node has it. */
   readonly ends?: ReadonlyMap<GroupId, Position>;
-  /** See `left-out.ts`. Only the catalog of a stopped node has it. */
-  readonly leftOut?: ReadonlyMap<GroupId, LeftOutSince>;
 }
 
 /** Reads a catalog that has applied its whole log. */
@@ -40,10 +37,9 @@ export async function readSurvivingCatalog(machine: DatabaseMachine): Promise<Su
       }),
   );
   const [rows = []] = await reader.select([[ALL_NOTES]]);
-  const [leftOut = []] = await reader.select([[ALL_LEFT_OUT]]);
   const [ends = []] = await reader.select([[ALL_ENDS]]);
   const notes = Object.fromEntries(rows.map(({ key, value }) => [String(key), String(value)]));
-  return { catalog: await reader.read(), notes, ends: endsIn(ends), leftOut: leftOutIn(leftOut) };
+  return { catalog: await reader.read(), notes, ends: endsIn(ends) };
 }
 
 /** Describes a stopped node as `logsOf` does a running one. */

@@ -31,7 +31,9 @@ export interface Publication {
   /** Where the new log begins, if the caller was the only writer and so knows the old one's end. */
   readonly begins?: Index | undefined;
   /** What is special about the operation. It is a load otherwise. */
-  readonly operation: Partial<Pick<Request, 'kind' | 'revived' | 'decideWithOthers'>> &
+  readonly operation: Partial<
+    Pick<Request, 'kind' | 'revived' | 'decideWithOthers' | 'endsLeftOut'>
+  > &
     Pick<Content, 'confirm' | 'caller' | 'room'>;
 }
 
@@ -41,7 +43,7 @@ export async function publish(
   { name, pages, point, settings, check, lastIndex, begins, operation }: Publication,
 ): Promise<{ made: DatabaseRecord | null; index: number }> {
   const { agent, node, clock, operations } = parts;
-  const { kind = 'load', revived, decideWithOthers, ...confirming } = operation;
+  const { kind = 'load', revived, decideWithOthers, endsLeftOut, ...confirming } = operation;
   const { settings: pragmas, replies, ancestry } = point;
   let index = 0;
   const made = await operations.run([name], false, async () => {
@@ -58,7 +60,7 @@ export async function publish(
     };
     const bytes = pages.pageCount * PAGE_BYTES;
     const copy = { like: old?.id ?? null, patch: settings, write, bytes, ...confirming };
-    return { kind, old, name, isForced, revived, copy, decideWithOthers };
+    return { kind, old, name, isForced, revived, copy, decideWithOthers, endsLeftOut };
   });
   return { made, index };
 }

@@ -21,6 +21,7 @@ import { bytesOfTwoStarts } from '../../replication/journal/resume.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import { metadataVolumeOf } from '../../sqlite/request/database-settings.ts';
 import { isLost } from '../../volume/past/lost-files.ts';
+import { allowsUse } from '../../volume/tables/left-out.ts';
 import type { KeptGroups, OpenedGroup } from './kept-groups.ts';
 import { copyPathIn, saveCopy } from './state-copies.ts';
 import { type FoundVolume, type LineState, VolumeSearch } from './volume-search.ts';
@@ -105,12 +106,14 @@ class SubjectFinder {
     metadata: DatabaseRecord,
     records: readonly DatabaseRecord[],
   ): Promise<OwnSubject['state']> {
-    const { leftOut } = this.#kept.survivor.found;
-    if (leftOut?.has(metadata.id) === true) return this.#lackOf(metadata, records);
+    const { leftOut } = this.#kept.survivor.found.catalog;
+    if (!allowsUse(leftOut.get(metadata.id), { kind: 'mount' }))
+      return this.#lackOf(metadata, records);
     using stack = new CleanupStack();
     const groups: OpenedGroup[] = [];
     // The positions in the copy of a left-out volume seem to fit, and prove nothing.
-    const provable = records.filter(({ id }) => leftOut?.get(id) !== 'beginning');
+    const past = { kind: 'past', isProven: true } as const;
+    const provable = records.filter(({ id }) => allowsUse(leftOut.get(id), past));
     for (const record of provable) groups.push(stack.use(await this.#kept.open(record)));
     const search = new VolumeSearch(this.#kept, metadata, groups);
     const isUnfinished = metadata.settings.attached?.unfinished === true;

@@ -87,7 +87,7 @@ export async function replace(
     check: () => {},
     lastIndex: lastIndexOf(point, old),
     begins,
-    operation: {},
+    operation: { endsLeftOut: true },
   });
   return { made: must(made, () => `No database was made for ${name}`), index };
 }

@@ -36,7 +36,7 @@ interface VolumeCall extends Managed {
 /** An upload holds its volume, so that of a lost client must end. */
 const SILENCE_MS = 300_000;
 
-const ACTIONS = { check, create, upload: create, set, drop, undrop, erase, fork };
+const ACTIONS = { check, create, upload: create, set, drop, undrop, erase, fork, accept };
 
 /** Returns the handlers by their paths. */
 export function managementHandlers(
@@ -148,6 +148,11 @@ function fork({ management, volume, fields, signal }: VolumeCall): Promise<Volum
     settings: parseVolumeSettings(rest),
     signal,
   });
+}
+
+function accept({ management, volume, fields }: VolumeCall): Promise<VolumeOutcome> {
+  checkNoMore(fields);
+  return management.accept(volume);
 }
 
 async function* untilSilent(pieces: AsyncIterator<Uint8Array>): Pieces {

@@ -57,7 +57,7 @@ export class PastViews {
         await scope.sleep(Math.max(0, Math.min(AHEAD_MS, asked.clockMs + 1 - clock.calendar())));
       this.#keepAtMost(MOMENTS_MAX - 1);
       const target = { ...asked, volume };
-      const past = await metadataFromHistory({ ...this.#parts, signal }, target);
+      const past = await metadataFromHistory({ ...this.#parts, signal }, target, null);
       const moment = new KeptMoment(this.#parts, past);
       const view = moment.view(signal);
       const expiry = scope.after(MOMENT_KEPT_MS, () => this.#forget(key));

@@ -4,7 +4,7 @@ import { hasCode, messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { type Choice, chooseAll, type ClusterChoice } from '../../cluster/archive/choose.ts';
 import { groupsIn, type Keyed } from '../../cluster/archive/holders.ts';
 import type { ArchiveSource } from '../../cluster/archive/restore.ts';
-import { LEFT_OUT_REMEDY } from '../../cluster/catalog/left-out.ts';
+import { leftOutRemedy } from '../../cluster/catalog/left-out.ts';
 import { isMetadataDatabase } from '../../cluster/catalog/names.ts';
 import { volumeOf } from '../../cluster/catalog/volume-rules.ts';
 import { Timeline } from '../../cluster/history/timeline.ts';
@@ -42,7 +42,7 @@ export async function alignVolumes(
       else if (isNotKept(error)) {
         leftOut.add(volume);
         const cause = `because its files are not of one moment: ${error.message}`;
-        warnings.push(`The volume ${volume} is left out, ${cause}. ${LEFT_OUT_REMEDY}`);
+        warnings.push(`The volume ${volume} is left out, ${cause}. ${leftOutRemedy(volume)}`);
       } else if (hasCode(error, 'corrupt')) {
         withoutMetadata.add(volume);
         losses.push(`Only the SQLite files of the volume ${volume} are left: ${messageOf(error)}`);

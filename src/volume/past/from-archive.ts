@@ -13,10 +13,10 @@ import { clusterOf } from '../../cluster/archive/manifest.ts';
 import { damageOf } from '../../cluster/archive/reader.ts';
 import type { ArchiveSource } from '../../cluster/archive/restore.ts';
 import { rebuildExactly, salvage, type Salvaged } from '../../cluster/archive/salvage.ts';
-import { LEFT_OUT_REASON } from '../../cluster/catalog/left-out.ts';
 import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import { isWithin, LATEST, placeTime, timeText } from '../../database/history/moment.ts';
 import type { Index } from '../../replication/raft/entry.ts';
+import { allowsUse, refusalOfUse } from '../tables/left-out.ts';
 import type { VolumePath } from '../tables/volume-path.ts';
 import { scanArchive, spanWith } from './archive-scan.ts';
 import type { MetadataMoment } from './asked-moment.ts';
@@ -100,9 +100,9 @@ async function search(
     for (let choice: Choice | null = newest; choice !== null;) {
       // A dropped volume of the same name is no substitute for a damaged one.
       if (lack?.code === 'corrupt' && choice.archived.lineage !== asked?.archived.lineage) break;
-      // Its parts can be read, for a rescue.
-      if (choice.archived.isLeftOut === true && only.length === 0) {
-        lack ??= new QuorliteError('not-kept', `it was left out, as ${LEFT_OUT_REASON}`);
+      const use = { kind: 'copy from archive', only } as const;
+      if (!allowsUse(choice.archived.isLeftOut && 'beginning', use)) {
+        lack ??= refusalOfUse(volume, use);
         break;
       }
       const rebuilt: Salvaged | string = await salvage(source, choice).catch(damageOf);

@@ -26,7 +26,7 @@ import { checkpointOf } from '../../database/history/recorder.ts';
 import { noData } from '../../database/requests/no-data.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { whenSwitched } from '../tables/databases.ts';
-import { fitsLeftOut, leftOutSince, unfitState } from '../tables/left-out.ts';
+import { checkUse, provesFile, type VolumeUse } from '../tables/left-out.ts';
 import type { VolumePath } from '../tables/volume-path.ts';
 import { type AskedMoment, type MetadataMoment, metadataMomentOf } from './asked-moment.ts';
 import type { Scanned } from './cut.ts';
@@ -48,6 +48,12 @@ export type VolumeTarget = { readonly volume: string } & (
   | { readonly kind: 'undo'; readonly folder: GroupId; readonly kept?: readonly KeptDatabase[] }
 );
 
+/** What the caller wants of a moment, and whether that replaces the volume or is copied. */
+export interface PastPurpose {
+  readonly kind: 'restore' | 'copy';
+  readonly only: VolumePath;
+}
+
 /** A group of this cluster. */
 export type PastRecord = DatabaseRecord & PastGroup;
 
@@ -66,15 +72,16 @@ export interface PastMetadata {
 export async function momentFromHistory(
   parts: AskingParts,
   target: VolumeTarget,
-  { only, omitsDamaged }: { readonly only: VolumePath; readonly omitsDamaged: boolean },
+  purpose: PastPurpose,
 ): Promise<VolumeMoment<PastRecord>> {
   const { node } = parts;
+  const { only } = purpose;
   if (node.isWitness) throw noData(null);
   const blobs = node.blobs.ofVolume(target.volume);
   using stack = new CleanupStack();
   const pin = stack.use(blobs.pins.pin());
-  const { metadata, moment, filesFor } = await metadataFromHistory(parts, target);
-  const goal = { moment, only, omitsDamaged, takesLoads: true };
+  const { metadata, moment, filesFor } = await metadataFromHistory(parts, target, purpose);
+  const goal = { moment, only, omitsDamaged: purpose.kind === 'copy', takesLoads: true };
   const found = stack.use(await findMoment(metadata, filesFor(parts), goal));
   await pin.keepOnly(blobsIn(metadata.pages, only), new Pace(parts.clock, parts.signal ?? null));
   // The reader of a file reports what is missing. A silent node would delay each further blob.
@@ -83,10 +90,15 @@ export async function momentFromHistory(
   return { ...found, [Symbol.dispose]: () => held.dispose() };
 }
 
-/** Rebuilds only the metadata database, and pins no blob. @throws {QuorliteError} `not-kept` */
+/**
+ * Rebuilds only the metadata database, and pins no blob. A caller that browses has no `purpose`.
+ *
+ * @throws {QuorliteError} `not-kept`; as `checkUse` does
+ */
 export async function metadataFromHistory(
   parts: AskingParts,
   target: VolumeTarget,
+  purpose: PastPurpose | null,
 ): Promise<PastMetadata> {
   const { node, agent } = parts;
   await agent.catchUp(STEP_MS);
@@ -100,7 +112,7 @@ export async function metadataFromHistory(
   const metadata = groups.find((one) => one.id === id);
   if (metadata === undefined) throw new QuorliteError('not-kept', 'its history has expired');
   await checkNotLost(parts.table, metadata.id, moment);
-  const since = await leftOutSince(parts, metadata.id);
+  if (purpose?.only.length === 0) checkUse(agent.catalog, metadata, useOf(target, purpose));
   const timeMs = Math.min(moment.clockMs, metadata.endedMs ?? Infinity);
   const read = async <T>(
     asking: AskingParts,
@@ -125,11 +137,8 @@ export async function metadataFromHistory(
           throw new QuorliteError('not-kept', 'that state was lost when the cluster was recovered');
         if (target.kind === 'undo') return await endOf(source, kept.get(group.id));
         const found = await scan(source, position, { ...bounds, time });
-        if (
-          since !== null &&
-          !fitsLeftOut({ ...metadata, since }, rebuilt.point, !found.startsLate)
-        )
-          throw unfitState();
+        const isProven = provesFile(metadata, rebuilt.point, !found.startsLate);
+        checkUse(agent.catalog, metadata, { kind: 'past', isProven });
         return found;
       }),
     rebuild: (group, index) =>
@@ -153,6 +162,12 @@ export async function pageCountOf(
 /** A group may have been dropped or replaced since it was listed. Its files have moved then. */
 export function currentRecordOf({ agent }: Parts, group: PastRecord): PastRecord {
   return { ...group, ...agent.catalog.retired.get(group.id), name: group.name };
+}
+
+/** The SQLite files of an earlier time are judged one by one, when their history is read. */
+function useOf(target: VolumeTarget, { kind, only }: PastPurpose): VolumeUse {
+  if (target.kind !== 'undo') return { kind: 'past', isProven: true };
+  return kind === 'restore' ? { kind: 'undo' } : { kind: 'copy of dropped', only };
 }
 
 /** Returns the group that had a volume's metadata, or null if the catalog has forgotten it. */

@@ -10,7 +10,7 @@ import type { GroupId } from '../../base/pure/ids.ts';
 import { hexadecimal } from '../../base/pure/prng.ts';
 import { markHandled } from '../../base/system/failures.ts';
 import type { Change } from '../../cluster/catalog/ask.ts';
-import { beginLeftOut } from '../../cluster/catalog/left-out.ts';
+import { passLeftOut } from '../../cluster/catalog/left-out.ts';
 import { MAIN, metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import type { Catalog, DatabaseRecord } from '../../cluster/catalog/records.ts';
 import { begin, decide } from '../../cluster/catalog/transitions.ts';
@@ -31,7 +31,6 @@ import { moved } from '../../database/state/failure.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { type DatabaseToken, PAGE_BYTES } from '../core/protocol.ts';
 import { interimName, recordsOf } from '../tables/databases.ts';
-import { wasLeftOut } from '../tables/left-out.ts';
 import { storePositions } from '../tables/positions.ts';
 import {
   momentFromHistory,
@@ -131,7 +130,7 @@ class RestoreAttempt {
 
   async #stageVolume(target: VolumeTarget): Promise<RestoredVolumes['volumes'][number]> {
     const { volume } = target;
-    using moment = await momentFromHistory(this.#parts, target, { only: [], omitsDamaged: false });
+    using moment = await momentFromHistory(this.#parts, target, { kind: 'restore', only: [] });
     const { isUndrop = false } = this.#plan;
     const name = metadataDatabaseOf(volume);
     if (isUndrop) this.#checkStillDropped(moment.metadata.group);
@@ -174,8 +173,9 @@ class RestoreAttempt {
       : this.#inPlaceOf(record);
     const load = await this.#stage(moment.metadata, place);
     this.#metadataLoads.push(load.token);
-    if (target.kind === 'undo' && (await wasLeftOut(this.#parts, target.folder)))
-      this.#leftOut.push(...beginLeftOut(load.made, 'beginning'));
+    const { catalog } = this.#parts.agent;
+    if (target.kind === 'undo')
+      this.#leftOut.push(...passLeftOut(catalog, moment.metadata.group, load.made));
     return { volume, time: timeText(moment.clockMs), replaced: record.id, kept };
   }
 

@@ -13,7 +13,7 @@ import { moved } from '../../database/state/failure.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import type { DatabaseToken } from '../core/protocol.ts';
 import { recordsOf } from '../tables/databases.ts';
-import { isLeftOut } from '../tables/left-out.ts';
+import { allowsUse } from '../tables/left-out.ts';
 
 /**
  * Returns a state that the volume has had during the call, with a position for each of `tokens`.
@@ -43,7 +43,7 @@ async function endsOf(
   const metadata = agent.named.get(metadataDatabaseOf(volume))?.record;
   const isChanging = catalog.operations.some((one) => volumeOfOperation(catalog, one) === volume);
   if (metadata === undefined || isChanging || catalog.planned.size > 0) return null;
-  if (await isLeftOut(parts, volume)) return null;
+  if (!allowsUse(catalog.leftOut.get(metadata.id), { kind: 'mount' })) return null;
   const records = recordsOf(catalog, volume);
   const positions: Record<DatabaseToken, Index | null> = {};
   for (const token of tokens) {

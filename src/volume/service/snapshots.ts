@@ -43,7 +43,7 @@ import type { VolumeStore } from '../store/store.ts';
 import { checkVolume, recordsOf, whenSwitched } from '../tables/databases.ts';
 import type { BlobReader } from '../tables/extent-contents.ts';
 import type { VolumeParts } from '../tables/group.ts';
-import { checkEndNotLeftOut, checkNotLeftOut } from '../tables/left-out.ts';
+import { checkUse } from '../tables/left-out.ts';
 import { findRedo, type Redo } from '../tables/redo.ts';
 import type { VolumePath } from '../tables/volume-path.ts';
 import type { VolumeImage } from './manage/image.ts';
@@ -123,7 +123,6 @@ export class VolumeSnapshots {
   async take(volume: string, only: VolumePath): Promise<VolumeSnapshot> {
     if (this.#parts.node.isWitness) throw noData(null);
     await this.flushMappings(volume);
-    if (only.length === 0) await checkNotLeftOut(this.#parts, volume, 'copy');
     const lost = new Set<GroupId>();
     const suspected = new Set<GroupId>();
     for (;;) {
@@ -201,8 +200,7 @@ export class VolumeSnapshots {
       throw new QuorliteError(code, `${text}: ${message}`, { cause });
     };
     return this.#admission.run(signal, async () => {
-      if (target.kind === 'undo') await checkEndNotLeftOut(this.#parts, target.folder);
-      const part = { only, omitsDamaged: true };
+      const part = { kind: 'copy', only } as const;
       using moment = await momentFromHistory({ ...this.#parts, signal }, target, part).catch(
         explain,
       );
@@ -232,7 +230,7 @@ export class VolumeSnapshots {
   }
 
   async #attempt(volume: string, { only, lost }: SnapshotPart): Promise<WideSnapshot | null> {
-    const names = await this.#namesOf(volume);
+    const names = await this.#namesOf(volume, only);
     const tenure = new Tenure(this.#parts, 0);
     const readable = names.filter(([, , group]) => !lost.has(group));
     const pinned: Pinned[] = readable.map(([token, name, group, begins]) => ({
@@ -252,7 +250,8 @@ export class VolumeSnapshots {
     let isSteady = false;
     try {
       await renew(pinned);
-      isSteady = (await renew(pinned)) && String(await this.#namesOf(volume)) === String(names);
+      isSteady =
+        (await renew(pinned)) && String(await this.#namesOf(volume, only)) === String(names);
     } catch (error) {
       const damaged = pinned.slice(1).filter(({ group }) => this.#isDamaged(group));
       for (const { group } of damaged) lost.add(group);
@@ -266,12 +265,13 @@ export class VolumeSnapshots {
     return { pieces, pin, pinned, image: imageOfPinned(pinned, blobs), [Symbol.dispose]: release };
   }
 
-  async #namesOf(volume: string): Promise<NamedDatabase[]> {
+  async #namesOf(volume: string, only: VolumePath): Promise<NamedDatabase[]> {
     const { agent, operations } = this.#parts;
     await agent.catchUp(STEP_MS);
     await whenSwitched(this.#parts, volume);
     checkVolume(agent, volume);
     const metadata = operations.get(metadataDatabaseOf(volume)).record;
+    checkUse(agent.catalog, metadata, { kind: 'copy', only });
     const records = [['', metadata] as const, ...recordsOf(agent.catalog, volume)];
     return records.map(([token, { name, id, begins }]) => [token, String(name), id, begins]);
   }

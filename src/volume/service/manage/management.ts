@@ -18,6 +18,7 @@ import { type ContentSize, NO_CONTENT } from '../../tables/content-size.ts';
 import { checkVolume, whenSwitched } from '../../tables/databases.ts';
 import type { FolderErasure } from '../own-folders/erasure.ts';
 import type { VolumeSnapshots } from '../snapshots.ts';
+import { acceptFiles } from './accept.ts';
 import { checkClaimAllows, type GuardedRequest } from './claim-guard.ts';
 import {
   checkCreatable,
@@ -290,6 +291,15 @@ export class VolumeManagement {
           'another volume has its name now. Drop that one, or add: --as OTHER-NAME',
         );
       const { warnings } = await restores.undrop(volume, folder);
+      return { warnings };
+    });
+  }
+
+  /** Lets programs have the files of a left-out volume as they are, and stores that as a loss. */
+  accept(volume: string): Promise<VolumeOutcome> {
+    return this.#attempt('accept the files of', volume, async () => {
+      const warnings = await acceptFiles(this.#parts, await this.#folderOf(volume));
+      this.#parts.logger.info?.('Accepted the files of a left-out volume', { volume });
       return { warnings };
     });
   }

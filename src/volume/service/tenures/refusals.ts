@@ -7,6 +7,7 @@ import { metadataDatabaseOf } from '../../../cluster/catalog/names.ts';
 import { STEP_MS } from '../../../cluster/control/parts.ts';
 import { checkVolume } from '../../tables/databases.ts';
 import type { VolumeParts } from '../../tables/group.ts';
+import { checkUse } from '../../tables/left-out.ts';
 
 /** The volume has a holder that lives. */
 export class VolumeInUse extends QuorliteError {
@@ -43,7 +44,10 @@ export function checkAttachable(parts: VolumeParts, volume: string, isCreating: 
   const { agent, operations } = parts;
   const attempt = `attach the volume ${volume}`;
   checkVolume(agent, volume);
-  const { attached } = operations.get(metadataDatabaseOf(volume)).record.settings;
+  const metadata = operations.get(metadataDatabaseOf(volume)).record;
+  // The store would refuse only after the request has taken its other volumes from their holder.
+  checkUse(agent.catalog, metadata, { kind: 'mount' });
+  const { attached } = metadata.settings;
   if (attached === undefined)
     throw refusal(
       attempt,
