@@ -98,6 +98,8 @@ export async function archiveSource(
         );
       const name = metadataDatabaseOf(volume);
       const reader = await archive.read({ moment: asked, name, nowMs: Date.now() });
+      if (asked.clockMs === Infinity && reader !== archive.present.reader)
+        stderr.line(`This is the volume ${volume} of an earlier cluster.`);
       const consent = { nowMs: Date.now(), allowsEarlier: allowEarlier, option: '--allow-earlier' };
       const placed = momentBeforeDamage(reader, asked, consent);
       if (placed.warning !== null) stderr.line(`${placed.warning}.`);

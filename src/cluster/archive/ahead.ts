@@ -56,9 +56,15 @@ export function compareCatalog(manifest: Manifest, found: SurvivingCatalog): voi
     throw new ArchiveAhead('changes of users, databases or settings', null);
 }
 
-/** Returns the ends of the groups that may still get entries. The catalog may lack some. */
-export function openEndsIn({ reader: { manifest }, cluster }: ComparedLogs): ArchivedEnd[] {
-  return openGroupsIn(manifest, cluster).flatMap((group) => {
+/**
+ * Returns the ends of the groups that may still get entries. Those that the catalog lacks come
+ * first, because the writer would end them, and no group without a majority may keep them waiting.
+ */
+export function openEndsIn({ parts, reader: { manifest }, cluster }: ComparedLogs): ArchivedEnd[] {
+  const { databases } = parts.agent.catalog;
+  const groups = openGroupsIn(manifest, cluster);
+  groups.sort((a, b) => Number(databases.has(a)) - Number(databases.has(b)));
+  return groups.flatMap((group) => {
     const key = keyOf(cluster, group);
     const archived = must(manifest.databases[key], () => `The manifest lacks ${key}`);
     return archived.spans.length === 0 ? [] : { group, key, archived };
@@ -143,8 +149,6 @@ async function containsEnd(logs: ComparedLogs, end: ArchivedEnd): Promise<boolea
   if (await isKnownToContain(parts, end)) return true;
   const record = databases.get(group) ?? retired.get(group);
   if (record === undefined) return false;
-  // A chain that an operator has restarted may have lost entries.
-  if (record.settings.chain.restartEpoch) return true;
   const own = record.endedMs === null ? await sources.position(group) : null;
   if (own !== null && contains(ancestryOf(own), ancestryInArchive(archived))) return true;
   return await isInHistory(logs, record, end);

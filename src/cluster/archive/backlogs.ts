@@ -347,7 +347,11 @@ export class Backlogs {
     });
   }
 
-  async #copy(followed: Followed, archived: Archived, at: BaseAt): Promise<void> {
+  async #copy(followed: Followed, archived: Archived, wanted: BaseAt): Promise<void> {
+    // The first state of such a group is before the fork, and would hide the parent's later ones.
+    const hasDiverged =
+      this.#manifest.fork?.reason === 'divergence' && archived.inherited !== undefined;
+    const at = wanted === 'first' && hasDiverged ? 'latest' : wanted;
     const { parts, sources } = this.#shared;
     const { clock, agent } = parts;
     const begunMs = clock.calendar();

@@ -70,6 +70,8 @@ export class SetBackWatch {
   #catalog: Pick<ReplicatedDatabase, 'leader'> | null = null;
   /** Whether a writer has found, since the cluster started, that the archive is not ahead. */
   #isCompared = false;
+  /** Whether the branch has changed since that, and some groups have yet to be compared again. */
+  #isDoubted = false;
   /** The groups that are known to contain their ends, while others have yet to be compared. */
   readonly #contained = new Set<GroupId>();
   /** What a writer has met in a branch that the cluster was known to contain. */
@@ -162,12 +164,13 @@ export class SetBackWatch {
 
   /** Whether the cluster is known to have had all that its branch has of a group. */
   isContained(group: GroupId): boolean {
-    return this.#isCompared || this.#contained.has(group);
+    return (this.#isCompared && !this.#isDoubted) || this.#contained.has(group);
   }
 
   /** Call it when the archive has all that the cluster has. */
   onArchiveWhole(): void {
     this.#isCompared = true;
+    this.#isDoubted = false;
   }
 
   /** Call it when a writer is about to begin a branch. */
@@ -208,8 +211,11 @@ export class SetBackWatch {
   async #compareLogs(logs: ComparedLogs, isChanged: boolean): Promise<boolean> {
     const parts = this.#parts;
     const known = this.#ahead;
-    if (this.#isCompared && known === null && !isChanged) return true;
-    if (isChanged) this.#contained.clear();
+    if (isChanged) {
+      this.#isDoubted = true;
+      this.#contained.clear();
+    }
+    if (this.#isCompared && known === null && !this.#isDoubted) return true;
     const ends = openEndsIn(logs).filter(({ group }) => !this.#contained.has(group));
     // A log that has differed must be seen to fit.
     const differed = ends.filter(({ group }) => group === known?.group);
@@ -247,7 +253,8 @@ export class SetBackWatch {
     }
     this.#isForking = false;
     this.#isCompared ||= isWhole;
-    if (this.#isCompared) this.#contained.clear();
+    this.#isDoubted &&= !isWhole;
+    if (isWhole) this.#contained.clear();
     this.#release();
   }
 

@@ -251,11 +251,8 @@ export class Sources {
     );
     // Only a node that has the database can tell that there is a gap.
     if (!isCurrent && blocks.length === 0) throw notCurrent();
-    // A chain that an operator has restarted may have lost entries.
-    if (rest === 'other' && !record.settings.chain.restartEpoch)
-      throw new ArchiveAhead('writes', record.id);
-    const ended = rest === 'none' && record.endedMs !== null ? 'ended' : rest;
-    const told = rest === 'other' ? 'gap' : ended;
+    if (rest === 'other') throw new ArchiveAhead('writes', record.id);
+    const told = rest === 'none' && record.endedMs !== null ? 'ended' : rest;
     const head = new ByteWriter().u8(RESTS.indexOf(told) + (runs === undefined ? 0 : HAS_RUNS));
     if (runs !== undefined) head.raw(encodeRuns(runs));
     return Buffer.concat([head.view(), ...blocks]);

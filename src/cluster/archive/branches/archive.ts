@@ -16,7 +16,7 @@ import type { Reader } from '../reader.ts';
 import { borrowMissingBases } from './borrow.ts';
 import { branchIn, urlOfBranch } from './folders.ts';
 import { type Branch, isBegun, readBranches, readerOf } from './read.ts';
-import { type Fork, lineOf, oldestFirst, openIn } from './records.ts';
+import { closingOf, type Fork, lineOf, oldestFirst, openIn, writerOf } from './records.ts';
 
 /** What a command wants of an archive. */
 export interface Wanted {
@@ -89,11 +89,27 @@ export class Archive {
     const { index, clockMs } = wanted.moment ?? LATEST;
     const line = lineOf(this.branches, head);
     const at = clockMs < Infinity ? servingIn(line, wanted) : namedIn(line, wanted);
-    const reader = readerOf(must(line[at], () => 'A line is empty'));
-    const fork = line[at - 1]?.manifest?.fork;
-    if (fork !== undefined) markGaps(reader.manifest, fork);
+    const branch = must(line[at], () => 'A line is empty');
+    const reader = readerOf(branch);
+    const child = line[at - 1]?.manifest;
+    if (child?.fork !== undefined) {
+      if (clockMs < Infinity) this.#checkServing(branch, child, clockMs);
+      markGaps(reader.manifest, child.fork, clockMs);
+    }
     if (clockMs === Infinity && index === Infinity) await borrowMissingBases(reader, this.branches);
     return reader;
+  }
+
+  /** Another cluster may have served between a branch and the `child` that continues it. */
+  #checkServing(branch: Branch, child: Manifest, clockMs: number): void {
+    const closing = closingOf(this.branches, branch);
+    if (closing === null || closing.by === child.cluster) return;
+    const other = this.branches.find((one) => writerOf(one) === closing.by);
+    const sinceMs = Math.min(closing.atMs, other?.manifest?.fork?.sinceMs ?? Infinity);
+    if (clockMs < sinceMs) return;
+    const text = `this past has a gap after ${timeText(sinceMs)}, when the cluster ${closing.by} served`;
+    const offer = other === undefined ? '' : `. ${this.#offerOf(other)}`;
+    throw new QuorliteError('not-kept', text + offer);
   }
 
   #offerOf(branch: Branch): string {
@@ -138,11 +154,12 @@ function namedIn(line: readonly Branch[], { moment = LATEST, name }: Wanted): nu
 }
 
 /** Notes in a parent's manifest which databases have gone on without it. */
-function markGaps(manifest: Manifest, { cut, added }: Fork): void {
+function markGaps(manifest: Manifest, { cut, added }: Fork, clockMs: number): void {
   const { databases, timeMs } = manifest;
-  for (const key of cut) {
+  for (const [key, sinceMs] of Object.entries(cut)) {
     const archived = databases[key];
-    if (archived !== undefined) databases[key] = { ...archived, ending: 'lost' };
+    if (archived !== undefined && clockMs >= sinceMs)
+      databases[key] = { ...archived, ending: 'lost' };
   }
   for (const [at, name] of added.entries()) {
     const key = `added-${at}`;

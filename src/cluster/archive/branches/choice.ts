@@ -31,9 +31,10 @@ export type BranchChoice =
 export function chooseBranch(all: readonly BranchFacts[], claimant: Claimant): BranchChoice {
   const { cluster, noted, notes } = claimant;
   if (all.length === 0) return { kind: 'own', id: ROOT };
-  // Damage may hide the writer of the noted branch.
+  // Damage may hide the writer of the noted branch. Beside others, that has also lost its fork.
+  const mayBeOwn = ({ id }: BranchFacts): boolean => id === noted && all.length === 1;
   const isOwn = (branch: BranchFacts): boolean =>
-    (writerOf(branch) ?? (branch.id === noted ? cluster : null)) === cluster;
+    writerOf(branch) === cluster || (writerOf(branch) === null && mayBeOwn(branch));
   const open = openIn(all).filter(isOwn);
   const candidates = open.length > 0 ? open : oldestFirst(all.filter(isOwn));
   const own = candidates.find(({ id }) => id === noted) ?? candidates.at(-1);

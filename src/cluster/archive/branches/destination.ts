@@ -112,7 +112,7 @@ export async function findDestination(
   // Keys without a log may be all that has arrived of another archive, or all that is listed.
   if (old !== null && !isKnown && reader.newest === 0) await checkNoOwnRemains(reader.store);
   const read = must(found, () => `${id} has a reader, and was not found`);
-  const order = await options.compare(read, claim.notes, copy === null || isKnown);
+  const order = await options.compare(read, claim.notes, isKnown);
   if (order === 'contained') return { id, found: read, claim, branches, plan: null };
   return await beginBranch(parts, options, { reading, claim, claimant });
 }
@@ -162,11 +162,11 @@ async function beginBranch(
   }
   // A deposed writer must choose the same id, so that only one of the two can begin the branch.
   const { next } = claim.notes;
-  const isFree = next !== undefined && !all.some((one) => one.id === next && one.newest > 0);
+  const isFree = next !== undefined && !all.some((one) => one.id === next);
   const id = isFree ? next : drawBranchId(parts.random);
-  await claim.note({ next: id });
   const needsStart = (reason === 'divergence' && !isFree) || claim.notes.since === undefined;
   if (needsStart) await parts.table.change(notedStart(parts.clock.calendar()), STEP_MS);
+  await claim.note({ next: id });
   const notes = await currentNotes(parts);
   const plan = await planFork({ ...claimant, notes, parts, sources: options.sources, id, all });
   await guardRoot(
@@ -175,7 +175,7 @@ async function beginBranch(
   );
   await announceBranch(store, id);
   const found = await readForWriter(accessToBranch(options, id), null);
-  if (found.reader.newest > 0) throw Outdated.by(`the branch ${id}`);
+  if (isBegun(branchOf(id, found.reader))) throw Outdated.by(`the branch ${id}`);
   return { id, found, claim, branches, plan };
 }
 

@@ -3,10 +3,14 @@
 import { must } from '../../../base/pure/assert.ts';
 import type { ClusterId, GroupId } from '../../../base/pure/ids.ts';
 import { isExternal, nullIf } from '../../../base/system/failures.ts';
+import { entriesOf } from '../../../database/history/block.ts';
+import { decodeEntry } from '../../../database/state/entry.ts';
 import { type Ancestry, ancestryOf, contains } from '../../../database/state/runs.ts';
+import { metadataVolumeOf } from '../../../sqlite/request/database-settings.ts';
 import { type Notes, type Start, startIn } from '../../catalog/archive-notes.ts';
 import type { DatabaseRecord } from '../../catalog/records.ts';
 import { survivedIn } from '../../catalog/survived.ts';
+import { volumeOf } from '../../catalog/volume-rules.ts';
 import type { Parts } from '../../control/parts.ts';
 import { ASKING_MAX, compareCatalog, compareLogs, openEndsIn } from '../ahead.ts';
 import { openGroupsIn } from '../catalog-changes.ts';
@@ -17,6 +21,7 @@ import { ahead } from '../objects.ts';
 import { passesThroughDigest } from '../older/digests.ts';
 import { knownPositionOf } from '../positions.ts';
 import { ArchiveAhead, type Sources } from '../sources.ts';
+import { subjectsWithoutBase } from './borrow.ts';
 import { type Claimant, predecessorsIn } from './choice.ts';
 import { KnownStates, writesOnlyIn } from './exclusive.ts';
 import { type Branch, isReadable, type ReadableBranch } from './read.ts';
@@ -55,6 +60,8 @@ interface Taken {
   readonly through: number;
   /** Whether the cluster has got all that a restore of it gives. */
   readonly isWhole: boolean;
+  /** Whether it has asked for the last state. */
+  readonly isLatest: boolean;
 }
 
 /** Says why a cluster cannot go on in an existing branch. */
@@ -73,7 +80,8 @@ export function takenBy(all: readonly Branch[], notes: Notes): Taken | null {
   const branch = all.filter(isReadable).find((one) => one.id === id);
   if (branch === undefined || through === null || writerOf(branch) !== notes.cluster) return null;
   const isWhole = isRestored ? notes.whole === 'true' : survived?.hasTakenAll === true;
-  return { branch, through, isWhole };
+  const isLatest = !isRestored || Number(notes.at ?? Infinity) === Infinity;
+  return { branch, through, isWhole, isLatest };
 }
 
 /** @throws {QuorliteError} if the store or the catalog fails */
@@ -93,7 +101,7 @@ export async function planFork(forking: ForkingCluster): Promise<ForkPlan> {
   return { fork, closed: { ...mergedClosings(all, id), ...own }, start, inherited };
 }
 
-const NO_GAPS: Pick<Fork, 'cut' | 'added'> = { cut: [], added: [] };
+const NO_GAPS: Pick<Fork, 'cut' | 'added'> = { cut: {}, added: [] };
 
 /** Returns the branch that has served last: the cluster's own, or a later one that it has taken. */
 function parentOf(
@@ -136,7 +144,7 @@ async function ancestriesOf(
 /** Finds what the cluster has served before the fork, and the parent lacks. */
 async function gapsIn(
   { reader, manifest }: ReadableBranch,
-  { parts, cluster }: ForkingCluster,
+  { parts, sources, cluster }: ForkingCluster,
   { inherited, reason }: { inherited: ForkPlan['inherited']; reason: Fork['reason'] },
 ): Promise<Pick<Fork, 'cut' | 'added'>> {
   const { databases, retired } = parts.agent.catalog;
@@ -150,23 +158,51 @@ async function gapsIn(
     if (own === null) return reason === 'divergence' && record !== undefined;
     const [jumpedFrom = Infinity] = (reason === 'recovery' && record?.jumps.at(-1)) || [];
     const served = own.filter(([, last]) => last <= jumpedFrom);
-    if (contains(ancestryInArchive(archived), served)) return false;
+    const last = ancestryInArchive(archived);
+    // A cluster that was set back has served an earlier state than the parent's.
+    if (reason === 'divergence') return !contains(last, served) || !contains(served, last);
+    if (contains(last, served)) return false;
     return !(await passesThroughDigest(reader, { key, archived }, served));
   };
-  const cut: string[] = [];
+  const cut: Record<string, number> = {};
   for (const group of openGroupsIn(manifest, writer)) {
     const key = keyOf(writer, group);
     const archived = must(manifest.databases[key], () => `The manifest lacks ${key}`);
-    if (isEarlier || (await hasGoneOn(group, key, archived))) cut.push(key);
+    if (!isEarlier && !(await hasGoneOn(group, key, archived))) continue;
+    const nextMs = reason === 'recovery' ? await nextWriteMsOf(sources, group, archived) : null;
+    cut[key] = nextMs ?? manifest.timeMs;
   }
   const living = Object.values(manifest.databases).filter(({ endedMs }) => endedMs === null);
   const names = new Set(living.map(({ name }) => name));
   const isAdded = ({ id, name, settings, jumps }: DatabaseRecord): boolean =>
     (reason === 'divergence' || jumps.length > 0) &&
-    settings.volume === undefined &&
+    volumeOf({ settings }) === metadataVolumeOf(settings) &&
     manifest.databases[keyOf(writer, id)] === undefined &&
     !names.has(name ?? '');
   return { cut, added: [...databases.values()].filter(isAdded).flatMap(({ name }) => name ?? []) };
+}
+
+/**
+ * Returns the time of the first entry that the archive lacks, or 0 if no history shows that. It is
+ * null if the cluster has gone another way, and so has not served beside the archive's writer.
+ */
+async function nextWriteMsOf(
+  sources: Sources,
+  group: GroupId,
+  { spans }: Archived,
+): Promise<number | null> {
+  const end = spans.at(-1)?.end;
+  if (end === undefined) return 0;
+  try {
+    const [block] = (await sources.entries(group, end)).blocks;
+    const next = block && entriesOf(block).find(({ index }) => index > end.index);
+    const entry = next === undefined ? null : decodeEntry(next.data);
+    return entry === null || entry === 'newer' ? 0 : entry.clockMs;
+  } catch (error) {
+    if (error instanceof ArchiveAhead) return null;
+    if (isExternal(error)) return 0;
+    throw error;
+  }
 }
 
 /** Closes what the operator has chosen against, and what a recovered cluster contains. */
@@ -195,7 +231,9 @@ async function closingsBy(
 }
 
 /** A whole restore may leave out a volume's last entries, which belong to no complete moment. */
-function isKept({ branch, isWhole }: Taken, states: KnownStates): boolean {
+function isKept({ branch, isWhole, isLatest }: Taken, states: KnownStates): boolean {
+  // The last state of a database without a base lies in a branch that this one has settled.
+  if (!isLatest && subjectsWithoutBase(branch.manifest).length > 0) return false;
   const isKnown = (state: Ancestry): boolean =>
     isWhole ? states.continue(state) : states.contain(state);
   return branch.reader.damage === null && writesOnlyIn(branch.manifest, isKnown).length === 0;

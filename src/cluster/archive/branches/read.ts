@@ -79,8 +79,9 @@ export async function unreadableBranch(
   return { id, reader: error, manifest: null, newest };
 }
 
-/** Whether a branch has a log, or the remains of one. */
+/** Whether a branch has a log object, or the remains of one. An empty summary may precede that. */
 export function isBegun({ newest, reader }: Branch): boolean {
+  if (reader instanceof Reader) return reader.manifest.cluster !== null || reader.damage !== null;
   return newest > 0 || hasCode(reader, 'corrupt');
 }
 

@@ -23,8 +23,8 @@ export interface Fork {
   readonly parent: BranchId | null;
   readonly reason: 'restore' | 'recovery' | 'divergence';
   readonly sinceMs: number;
-  /** The parent's groups of which the cluster had further writes, by their keys. */
-  readonly cut: readonly string[];
+  /** Since when the cluster may have served other states than the parent has, by their keys. */
+  readonly cut: Readonly<Record<string, number>>;
   /** The databases that the cluster had, and the parent had not heard of. */
   readonly added: readonly string[];
 }

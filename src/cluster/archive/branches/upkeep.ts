@@ -181,8 +181,8 @@ export class BranchUpkeep {
     await archive.prove();
     const isHandled = this.#handled?.others === this.#others;
     const others = all.filter((one) => one.id !== id && isBegun(one));
-    const isSame = (one: Branch, at: number): boolean => one === this.#others[at];
-    if (others.length !== this.#others.length || !others.every(isSame)) this.#others = others;
+    if (!isDeepStrictEqual(others.map(versionOf), this.#others.map(versionOf)))
+      this.#others = others;
     else if (isHandled) await this.#tidyUp();
     await this.#checkSign();
   }
@@ -223,4 +223,10 @@ export class BranchUpkeep {
       } else if (nowMs > closing.atMs + waitMs) await changeKeyOf(archive, branch);
     }
   }
+}
+
+/** Returns what differs between two readings of a branch if it has changed. */
+function versionOf(branch: Branch): unknown {
+  const read = isReadable(branch) && [branch.reader.store.keys.text, branch.manifest.number];
+  return [branch.id, branch.newest, read];
 }
