@@ -37,7 +37,8 @@ async function recentArchive(t: TestContext) {
   const check = async (cluster: string, planner = PLANNER): Promise<string> => {
     const survived = { cluster, logs: {}, newestId: 0, catalogMs: 0, usersHash: hashOfUsers([]) };
     const survivedFor = (_writer: string | null) => survived;
-    const survivor = { archivePlace: `file://${folder}`, survivedFor } as Survivor;
+    const own = { clusterOfData: cluster, archiveWriter: cluster, found: { notes: {} } };
+    const survivor = { ...own, archivePlace: `file://${folder}`, survivedFor } as Survivor;
     const found = await checkArchive(survivor, planner, {
       archive: null,
       archiveKey: null,

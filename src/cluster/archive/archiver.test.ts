@@ -3,6 +3,12 @@ import { test } from 'node:test';
 
 import { Archiver } from './archiver.ts';
 
+/** The comparison with the archive is over, and no cluster has replaced this one. */
+const WATCHES = {
+  setBack: { isAwaited: false, onFailure: () => {} },
+  takeovers: { check: () => Promise.resolve() },
+};
+
 /** Runs one turn of a leader, which fails. Returns the errors that it logs. */
 async function errorsOfFailedTurn({ keepsLead }: { keepsLead: boolean }): Promise<string[]> {
   const errors: string[] = [];
@@ -22,7 +28,8 @@ async function errorsOfFailedTurn({ keepsLead }: { keepsLead: boolean }): Promis
   const parts = { node, logger, agent: { isStopped: false }, clock: { now: () => 0 } };
   const archiver = new Archiver({ store: { place: 'file:///archive' } } as never);
   const scheduler = { parts, addQueue: () => ({}), reports: { sources: new Map() } };
-  await archiver.run(scheduler as never, { transferLeadership } as never, stop.signal);
+  const catalog = { transferLeadership };
+  await archiver.run({ ...WATCHES, scheduler, catalog } as never, stop.signal);
   return errors;
 }
 
@@ -57,6 +64,6 @@ test('Archiver does not explain a lag with a failure of an earlier lead', async 
   const addQueue = () => ({ clear: () => {} });
   const scheduler = { parts, addQueue, reports: { sources: new Map() } };
   const catalog = { transferLeadership, status: () => ({ term: 1 }) };
-  await archiver.run(scheduler as never, catalog as never, stop.signal);
+  await archiver.run({ ...WATCHES, scheduler, catalog } as never, stop.signal);
   assert.deepEqual(errors, [null, 'timed out', null]);
 });

@@ -35,7 +35,8 @@ test('changeTo() keeps the past of names in an archive that release 0.3 has take
     matched: null,
     names: new Map(),
     leftOut: new Set(),
-    start: null,
+    inherited: new Map(),
+    start: { sinceMs: manifest.takenMs, lastRow: Infinity },
     timeMs: 5000,
     isOld: () => false,
   });
@@ -46,8 +47,7 @@ test('changeTo() keeps the past of names in an archive that release 0.3 has take
   }
 });
 
-test('changeTo() starts an inherited name at the takeover, whatever its stamps say', () => {
-  const earlier = { ...emptyManifest(), cluster: 'e'.repeat(32) };
+test('changeTo() starts an inherited name at the fork, whatever its stamps say', () => {
   for (const [createdMs, renamedMs] of [
     [9e9, 3000],
     [1000, 9e9],
@@ -56,12 +56,13 @@ test('changeTo() starts an inherited name at the takeover, whatever its stamps s
       { id: 1, holder: 2, name: 'old', since: createdMs, until: renamedMs },
       { id: 2, holder: 2, name: 'prod', since: renamedMs, until: null },
     ];
-    const { databases } = changeTo(earlier, {
+    const { databases } = changeTo(emptyManifest(), {
       cluster: CLUSTER,
       catalog: catalogOf({ databases: [{ id: 2, name: 'prod' }], operations: [] }),
       matched: null,
       names: new Map([[2, rows]]),
       leftOut: new Set(),
+      inherited: new Map(),
       start: { sinceMs: 5000, lastRow: 2 },
       timeMs: 6000,
       isOld: () => false,
@@ -71,44 +72,58 @@ test('changeTo() starts an inherited name at the takeover, whatever its stamps s
   }
 });
 
-test('changeTo() does not call an ended group whole when it takes an archive over', () => {
-  const [live, dropped] = [keyOf(CLUSTER, 2), keyOf(CLUSTER, 3)];
-  const databases: Record<string, Archived> = {
-    ...group(2, { name: 'live', begins: 0, sinceMs: 1000, renames: [] }),
-    ...group(3, { name: 'dropped', begins: 0, sinceMs: 1000, renames: [] }),
-  };
-  databases[dropped] = { ...(databases[dropped] as Archived), endedMs: 3000 };
-  const change = changeTo(
-    { ...emptyManifest(), cluster: CLUSTER, databases },
-    {
-      cluster: 'e'.repeat(32),
-      catalog: catalogOf({ databases: [], operations: [] }),
-      matched: null,
-      names: new Map(),
-      leftOut: new Set(),
-      start: null,
-      timeMs: 5000,
-      isOld: () => false,
-    },
-  );
-  assert.equal(change.databases[live]?.ending, 'whole');
-  assert.equal(change.databases[dropped]?.ending, 'cut');
+test('changeTo() gives the state at the fork only to a group that had its name then', () => {
+  const [kept, added] = [2, 3].map((id) => ({ id, name: `db${id}` }));
+  const rowOf = ({ id, name }: typeof kept, since: number) =>
+    [id, [{ id, holder: id, name, since, until: null }]] as const;
+  const { databases } = changeTo(emptyManifest(), {
+    cluster: CLUSTER,
+    catalog: catalogOf({ databases: [kept, added], operations: [] }),
+    matched: null,
+    names: new Map([rowOf(kept, 1000), rowOf(added, 5500)]),
+    leftOut: new Set(),
+    inherited: new Map([2, 3].map((id) => [id, [['run', id]]])),
+    start: { sinceMs: 5000, lastRow: 2 },
+    timeMs: 6000,
+    isOld: () => false,
+  });
+  assert.deepEqual(databases[keyOf(CLUSTER, 2)]?.inherited, [['run', 2]]);
+  assert.equal(Object.hasOwn(databases[keyOf(CLUSTER, 3)], 'inherited'), false);
 });
 
-test('changeTo() leaves out only what had ended at the takeover, whatever its stamp says', () => {
+test('changeTo() never calls a group whole that the catalog lacks', () => {
+  const databases = group(2, { name: 'gone', begins: 0, sinceMs: 1000, renames: [] });
+  const changeAfter = (seq: number) =>
+    changeTo(
+      { ...emptyManifest(), cluster: CLUSTER, databases },
+      {
+        cluster: CLUSTER,
+        catalog: catalogOf({ databases: [], operations: [], sqlite_sequence: [{ seq }] }),
+        matched: null,
+        names: new Map(),
+        leftOut: new Set(),
+        inherited: new Map(),
+        start: null,
+        timeMs: 5000,
+        isOld: () => false,
+      },
+    );
+  assert.equal(changeAfter(2).databases[keyOf(CLUSTER, 2)]?.ending, 'lost');
+  assert.throws(() => changeAfter(1), /it has databases that this cluster lacks/);
+});
+
+test('changeTo() leaves out only what had ended at the fork, whatever its stamp says', () => {
   const retired = [2, 3].map((id) => ({ id, name: `db${id}`, ended: 1000 }));
-  const { databases } = changeTo(
-    { ...emptyManifest(), cluster: 'e'.repeat(32) },
-    {
-      cluster: CLUSTER,
-      catalog: catalogOf({ databases: [], operations: [], retired }),
-      matched: null,
-      names: new Map(retired.map(({ id }) => [id, []])),
-      leftOut: new Set(),
-      start: { sinceMs: 5000, lastRow: 2, retired: new Set([2]) },
-      timeMs: 6000,
-      isOld: () => false,
-    },
-  );
+  const { databases } = changeTo(emptyManifest(), {
+    cluster: CLUSTER,
+    catalog: catalogOf({ databases: [], operations: [], retired }),
+    matched: null,
+    names: new Map(retired.map(({ id }) => [id, []])),
+    leftOut: new Set(),
+    inherited: new Map(),
+    start: { sinceMs: 5000, lastRow: 2, retired: new Set([2]) },
+    timeMs: 6000,
+    isOld: () => false,
+  });
   assert.deepEqual(Object.keys(databases), [keyOf(CLUSTER, 3)]);
 });

@@ -38,7 +38,8 @@ function upload(
   const { catalog, notes } = node;
   const timeMs = manifest.timeMs - 1;
   const goal = { cluster, catalog, matched: null, start: null, timeMs, isOld: () => false };
-  const change = changeTo(manifest, { ...goal, names: new Map([[2, []]]), leftOut: new Set() });
+  const groups = { names: new Map([[2, []]]), leftOut: new Set(), inherited: new Map() };
+  const change = changeTo(manifest, { ...goal, ...groups });
   const step = { ...change, number: manifest.number + 1, timeMs, cluster, parts: [] };
   if (how === 'by 0.7') {
     const { appVersion: _, ...known } = step;

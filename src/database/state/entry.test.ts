@@ -3,7 +3,9 @@ import { test } from 'node:test';
 
 import fc from 'fast-check';
 
+import { toHex } from '../../base/pure/bytes.ts';
 import {
+  blobFieldOf,
   decodeEntry,
   digestOf,
   encodeEntry,
@@ -11,6 +13,7 @@ import {
   FIRST_DIGEST,
   NO_BODY,
   packBody,
+  runIn,
 } from './entry.ts';
 import type { KeptReply } from './reply-clients.ts';
 import { packSettings } from './settings.ts';
@@ -64,8 +67,10 @@ test('decodeEntry() reverses encodeEntry()', () => {
         rows: fc.constantFrom(null, { compression: 0, bytes: Buffer.of(1, 0, 5) }),
         newHeader: fc.constantFrom(null, SEALED),
       }),
+      fc.constantFrom({}, { run: '00ff00ff00ff00ff' }),
       fc.uint8Array({ maxLength: 9000 }),
-      (header, body) => {
+      (fields, run, body) => {
+        const header = { ...fields, ...run };
         const decoded = decodeEntry(encodeEntry(header, packBody(body)));
         assert(decoded !== null && decoded !== 'newer');
         assert.deepEqual(
@@ -93,6 +98,38 @@ test('encodeEntry() matches the golden bytes', () => {
       'hex',
     ),
     '030300007bf28b65a201000001000102030405060708090a0b0c0d0e0f0a0008ac02020303040506',
+  );
+});
+
+test('an entry that begins a run matches the golden bytes of format 5', () => {
+  const run = 'a1a2a3a4a5a6a7a8';
+  const fixed = '050300007bf28b65a201000001000102030405060708090a0b0c0d0e0f';
+  const rows = { compression: 0, bytes: Buffer.of(1, 0, 5) };
+  const cases = [
+    [{}, `${fixed}0b00${run}0000070809`],
+    [
+      { blobs: Buffer.of(0xbb, 0xcc), newHeader: SEALED, rows },
+      `${fixed}1a02bbcc${run}0008ac020203030405060003010005070809`,
+    ],
+  ] as const;
+  for (const [fields, golden] of cases) {
+    const header: EntryHeader = { ...HEADER, ...fields, run };
+    const body = Buffer.of(7, 8, 9);
+    assert.equal(toHex(encodeEntry(header, packBody(body))), golden);
+    const stored = Buffer.from(golden, 'hex');
+    const { blobs = null, ...decoded } = header;
+    assert.deepEqual(decodeEntry(stored), { ...decoded, body });
+    assert.deepEqual([runIn(stored), blobFieldOf(stored)], [run, blobs]);
+  }
+});
+
+test('an entry that continues its run keeps a format of release 0.8', () => {
+  const entries = [{}, { replies: [REPLY] }, { newHeader: SEALED }, { blobs: Buffer.of(1) }].map(
+    (fields) => encodeEntry({ ...HEADER, ...fields }, NO_BODY),
+  );
+  assert.deepEqual(
+    entries.map((entry) => [entry[0], runIn(entry)]),
+    [1, 2, 3, 4].map((format) => [format, undefined]),
   );
 });
 

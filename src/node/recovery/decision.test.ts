@@ -16,6 +16,7 @@ const IDS = ['a', 'b', 'c', 'd', 'e'];
 const NEWER = [{ kind: 'writes', name: 'main', volume: null, lineage: 1, timeMs: 0 }] as const;
 
 const PREFERS_NODE = { preference: { all: 'node', byName: [] } } as const;
+const PREFERS_ARCHIVE = { preference: { all: 'archive', byName: [] } } as const;
 
 function compared(fields: Partial<Comparison>): Partial<Remains> {
   return {
@@ -103,6 +104,22 @@ const CASES: Readonly<Record<string, readonly [Partial<Remains>, RegExp]>> = {
   'an unreadable archive': [{ isArchiveUnreadable: true }, /Make it readable/],
   'a node of a replaced cluster': [{ successor: 'c2' }, /replaced by cluster c2/],
   'a successor that is lost too': [{ successor: 'c2', acceptsLoss: true }, /given up/],
+  'a successor whose branch was compared': [
+    { successor: 'c2', ...compared({ newer: NEWER }) },
+    /replaced by cluster c2.*add --prefer archive/,
+  ],
+  'the chosen branch of a successor': [
+    { successor: 'c2', ...compared({ newer: NEWER }), ...PREFERS_ARCHIVE },
+    /^required$/,
+  ],
+  'a choice without the branch of the successor': [
+    { successor: 'c2', ...PREFERS_ARCHIVE },
+    /replaced by cluster c2.*, add --accept-loss$/,
+  ],
+  'a successor that still writes its branch': [
+    { successor: 'c2', ...compared({}), ...PREFERS_ARCHIVE, isArchiveGrowing: true },
+    /still writes the archive/,
+  ],
   'an archive that is still written': [{ isArchiveGrowing: true }, /still writes the archive/],
   'a newer archive that can no longer be read': [{ earlier: 'required' }, /^required$/],
   'an archive without anything newer': [compared({}), /^optional$/],

@@ -81,7 +81,8 @@ test('nextKeys() raises the format, keeps the keys, and never lowers it', () => 
     nextKeys(openKeys('keys/1', text, []), { keys: [], format }, new SystemRandom());
   assert.equal(next(KEYS.replace('2', '1'), 2), KEYS);
   assert.equal(next(KEYS, 1), KEYS);
-  assert.throws(() => next(KEYS.replace('2', '3'), 2), { code: 'wrong-version' });
+  assert.equal(next(KEYS, 3), KEYS.replace('2', '3'));
+  assert.throws(() => next(KEYS.replace('2', '4'), 2), { code: 'wrong-version' });
 });
 
 test('upload() sends only what is new, compressed unless it is random', async () => {
