@@ -41,7 +41,12 @@ const CASES: Readonly<Record<string, readonly [BranchFacts[], Partial<Claimant>,
   'its branch that a drill has closed': [[OWN, DRILL], AT_ROOT, ROOT],
   'its closed branch that has lost objects': [[{ ...OWN, newest: 4 }, DRILL], AT_ROOT, 'new'],
   'a place from which its branch was deleted': [[DRILL], AT_ROOT, 'new'],
-  'its damaged branch': [[OLD, damagedBranch('a')], { noted: 'a' }, 'a'],
+  'its only branch, which is damaged': [[damagedBranch('a')], { noted: 'a' }, 'a'],
+  'its damaged branch, whose fork is lost': [
+    [OLD, damagedBranch('a')],
+    { noted: 'a', notes: { cluster: 'me', predecessors: 'old' } },
+    'new',
+  ],
   'a damaged branch that it has not noted': [[damagedBranch(ROOT)], {}, 'foreign'],
   'its branch beside a damaged one': [[damagedBranch(ROOT), EARLY], { noted: 'a' }, 'a'],
 };
