@@ -143,7 +143,7 @@ export interface OpenOptions extends Partial<Defaults> {
    */
   readonly functions?: string | URL;
   /**
-   * Configuration file of automatic backups, in rqlite's format: see docs/production/backups.md.
+   * Configuration file of automatic backups, in rqlite's format: see docs/reference/backups.md.
    */
   readonly autoBackup?: string;
   /** Path of a configuration file that says which backup to restore when a cluster is created. */

@@ -11,7 +11,7 @@ import { RECIPES, runPage, VOLUME_PAGES } from './run.ts';
 export const SUBJECTS: Readonly<Record<string, RegExp>> = {
   develop: pagesNamed(`library library-details http migrations tenants changes undo-in-sql databases
     functions grpc import loading rqlite shell vectors`),
-  recovery: pagesNamed('archive backups clones recovery two-machines'),
+  recovery: pagesNamed('archive backups branches clones recovery-details two-machines'),
   production: pagesNamed(`production users deploy deploy-a-version machines members monitoring
     placement security tls upgrading`),
   others: /./,

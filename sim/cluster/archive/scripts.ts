@@ -1,4 +1,4 @@
-/** What docs/production/archive.md promises about damaged objects. */
+/** What docs/guide/archive.md promises about damaged objects. */
 
 import { must } from '../../../src/base/pure/assert.ts';
 import { messageOf } from '../../../src/base/pure/errors.ts';

@@ -1,4 +1,4 @@
-/** An operator starts clones of production's machines, as docs/production/clones.md describes. */
+/** An operator starts clones of production's machines, as docs/guide/clones.md describes. */
 
 import { must } from '../../../src/base/pure/assert.ts';
 import { writeImage } from '../../common/disk-image.ts';

@@ -1,5 +1,5 @@
 /**
- * The promise of docs/production/recovery.md, for the disk of any node at any moment:
+ * The promise of docs/guide/recovery.md, for the disk of any node at any moment:
  *
  * - Each volume and database has a state that has really existed, with all its blobs.
  * - That state is no older than the node's last catch-up with it.

@@ -1,5 +1,5 @@
 /**
- * The promise of docs/production/recovery.md:
+ * The promise of docs/guide/recovery.md:
  *
  * - Each database and volume continues from a state that it once had.
  * - That state is no older than the last one that the survivor or the archive had whole.

@@ -13,7 +13,7 @@ const HIDDEN = /^(?:<!--.*-->|<a id=.*<\/a>)\n\n?/gm;
 /**
  * Returns a page of the package's manual as Markdown, or null if there is no such page. `topic` is
  * the page's name with or without its folder, an alert's name, or a link as pages write it, such as
- * `../production/clones.md#move`.
+ * `../guide/clones.md#move`.
  */
 export function readPage(topic: string): string | null {
   const folder = fileURLToPath(packageFile('docs'));

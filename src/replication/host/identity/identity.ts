@@ -1,6 +1,6 @@
 /**
  * Decides whether a process is the member whose data directory it has, for this node and for its
- * peers. docs/production/clones.md states the rules, and what they cannot tell apart.
+ * peers. docs/guide/clones.md states the rules, and what they cannot tell apart.
  *
  * - A member that still answers is never displaced.
  * - A member at a new address opens no log until `StartCheck` has passed.
