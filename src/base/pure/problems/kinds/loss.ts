@@ -70,7 +70,7 @@ export const LOSS_PROBLEMS = {
     title: 'Another branch of the archive has writes that this cluster lacks',
     remedy: 'Save what you need from that branch. Dismissing this loss gives the branch up',
     ends: { by: 'dismissal' },
-    page: 'archive.md',
+    page: 'branches.md',
   },
   'archive-uncompared': {
     level: 'warning',
