@@ -20,7 +20,7 @@ import {
 import { storeOfBranch } from './branches/folders.ts';
 import { changeKeyOf, type WholeArchive } from './branches/others.ts';
 import { isBegun } from './branches/read.ts';
-import { ROOT } from './branches/records.ts';
+import { ROOT, successorOf } from './branches/records.ts';
 import { EncryptedStore, NUMBER_MAX, numbered } from './encrypted-store.ts';
 import type { RepairableArchive } from './head-repairs.ts';
 import { ARCHIVE_FORMAT, nextKeys, openKeys } from './keys.ts';
@@ -109,8 +109,9 @@ export async function takeOver(parts: Parts, options: TakeOver): Promise<TakenAr
   }
   const branch = id === ROOT ? {} : { branch: id };
   const ownKeys: KeysCopy = { place: folder.place, name: keys.name, text: keys.text, ...branch };
-  // Until a new branch has its first object, the note `writer` names the cluster before.
-  await claim.note({ keys: JSON.stringify(ownKeys), ...(plan === null && { writer: cluster }) });
+  // The note `writer` changes only after the object that begins a branch, or opens it again.
+  const isOpen = plan === null && successorOf(branches.filter(isBegun), cluster) === null;
+  await claim.note({ keys: JSON.stringify(ownKeys), ...(isOpen && { writer: cluster }) });
   const store = new OwnedStore(folder, keys, ownership);
   const log = new LogWriter({ store, random, compress }, reader, isConditional ? null : end);
   if (restarts) await log.restart(start, reader.damage === null ? null : clock.calendar());
