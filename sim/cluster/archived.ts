@@ -3,19 +3,23 @@
 import { isDeepStrictEqual } from 'node:util';
 
 import { messageOf } from '../../src/base/pure/errors.ts';
+import { Archive } from '../../src/cluster/archive/branches/archive.ts';
+import { type BranchId, isSettled, ROOT } from '../../src/cluster/archive/branches/records.ts';
 import { chooseByName } from '../../src/cluster/archive/choose.ts';
 import { numberOf } from '../../src/cluster/archive/encrypted-store.ts';
 import { groupsIn } from '../../src/cluster/archive/holders.ts';
+import { openArchive } from '../../src/cluster/archive/restore.ts';
 import { examineObject } from '../../src/cluster/archive/scrub/examine.ts';
 import type { DatabaseRecord } from '../../src/cluster/catalog/records.ts';
 import { settingsAnew } from '../../src/cluster/history/publish.ts';
 import type { DatabaseInfo } from '../../src/cluster/local/registry.ts';
 import { LATEST } from '../../src/database/history/moment.ts';
 import type { Audit } from './audit.ts';
-import { PASS_MS } from './bucket.ts';
+import { CHECK_MS, NOTICE_TIMES, PASS_MS } from './bucket.ts';
 import type { Cluster } from './cluster.ts';
 import { illnessOf, NOTICE_MS } from './health.ts';
 import { Machine, type Running } from './machine.ts';
+import { expectBranchLoss } from './other-branches.ts';
 import { awaitRestoring } from './phases.ts';
 import { recover } from './recover.ts';
 import { append } from './rows.ts';
@@ -34,6 +38,7 @@ export async function checkArchive(cluster: Cluster, states: States, audit: Audi
   if (!world.plan.hasArchive) return;
   const draw = world.drawFor('archive');
   let machine = cluster.machines[0] as Machine;
+  let mayLackWrites = world.hasLostEntries;
   const check = async (): Promise<void> => {
     const write = {
       client: 'archive',
@@ -46,6 +51,10 @@ export async function checkArchive(cluster: Cluster, states: States, audit: Audi
     if (bucket.lost.size > 0) await world.sleep(NOTICE_MS + PASS_MS);
     await audit.check();
     world.violate('archive', await world.eventually(CATCH_UP_MS, () => illnessOf(cluster)));
+    for (const branch of await unsettledBranches(cluster))
+      if (mayLackWrites || bucket.lost.size > 0)
+        await expectBranchLoss(cluster, machine, { branch, text: /this cluster lacks/ });
+      else world.violate('archive', `nothing was lost, but the branch ${branch} is not settled`);
   };
   const end = async (keepsGroups: boolean): Promise<void> =>
     states.end((await bucket.read()).manifest.cluster ?? '', keepsGroups);
@@ -53,16 +62,20 @@ export async function checkArchive(cluster: Cluster, states: States, audit: Audi
   if (bucket.settings.archiveRetentionMs !== undefined)
     world.violate('archive', await world.eventually(EXPIRY_MS, () => leftOver(cluster)));
   else {
-    const { uploads, summaries } = bucket;
+    // A closed branch gets a changed key only after its writer has had the time to answer.
+    if (bucket.branch !== ROOT) await world.sleep(NOTICE_TIMES.waitMs + 2 * CHECK_MS);
+    const { uploads, summaries, paths } = bucket;
     await world.sleep(5000);
     // The summary that follows the last log object may still have been on its way.
     const owed = Math.min(1, bucket.summaries - summaries);
+    const added = bucket.paths.filter((path) => !paths.includes(path));
     if (bucket.uploads > uploads + owed)
-      world.violate('archive', 'an idle cluster uploads objects');
+      world.violate('archive', `an idle cluster uploads objects: ${added.join()}`);
   }
   if (draw.percent(world.plan.teams === undefined ? 40 : 90) && !world.plan.hasChains) {
     await end(true);
     const missing = world.plan.teams === undefined ? null : namesElsewhere(machine);
+    mayLackWrites ||= missing !== null && missing.length > 0;
     await recover(cluster, machine, missing !== null);
     if (missing !== null) await dropMissing(cluster, machine, missing);
     await check();
@@ -79,7 +92,7 @@ export async function checkArchive(cluster: Cluster, states: States, audit: Audi
 
 /** Returns what the archive lacks of the present state, or null. */
 async function lackOf(cluster: Cluster, machine: Machine, states: States): Promise<string | null> {
-  const reader = await cluster.bucket.read();
+  const reader = await openArchive(cluster.bucket.access);
   const { catalog } = states.partsOf(machine.running as Running).agent;
   if (!isDeepStrictEqual(new Map(reader.manifest.users), new Map(catalog.users.entries())))
     return 'it has other users';
@@ -99,8 +112,19 @@ async function lackOf(cluster: Cluster, machine: Machine, states: States): Promi
   return unfinished === undefined ? null : `the end of ${unfinished.key} is missing`;
 }
 
+/** Returns the earlier branches that stay until the operator dismisses them. */
+async function unsettledBranches({ bucket }: Cluster): Promise<BranchId[]> {
+  const { branches } = await Archive.open(bucket.access);
+  const others = branches.filter(({ id }) => id !== bucket.branch);
+  return others.filter((branch) => !isSettled(branches, branch)).map(({ id }) => id);
+}
+
 /** Returns something that an idle archive must delete when its retention has passed, or null. */
 async function leftOver({ bucket }: Cluster): Promise<string | null> {
+  const { branches } = await Archive.open(bucket.access);
+  // A writer cannot prove that the objects of a damaged branch are its own.
+  for (const branch of bucket.lost.size === 0 ? branches : [])
+    if (isSettled(branches, branch)) return `it still has the branch ${branch.id}`;
   const { manifest, summarized, store } = await bucket.read();
   const groups = groupsIn(manifest);
   const old = groups.find(({ endedMs, spans }) => endedMs !== null || spans.some(({ log }) => log));

@@ -1,14 +1,17 @@
 /** Reads the archive again and again while faults last, as if all disks had just been lost. */
 
+import { isDeepStrictEqual } from 'node:util';
+
 import { MemoryDisk } from '../../src/base/disk/memory-disk.ts';
 import { messageOf, QuorliteError } from '../../src/base/pure/errors.ts';
-import type { BranchId } from '../../src/cluster/archive/branches/records.ts';
+import { Archive } from '../../src/cluster/archive/branches/archive.ts';
+import { type BranchId, closingOf, lineOf } from '../../src/cluster/archive/branches/records.ts';
 import { chooseAll, momentIn, spanAt } from '../../src/cluster/archive/choose.ts';
 import { groupsIn, type Keyed } from '../../src/cluster/archive/holders.ts';
 import { clusterOf, groupOf, type Manifest } from '../../src/cluster/archive/manifest.ts';
 import type { Reader } from '../../src/cluster/archive/reader.ts';
 import { rebuildFrom } from '../../src/cluster/archive/restore.ts';
-import { LATEST, momentText } from '../../src/database/history/moment.ts';
+import { LATEST, type Moment, momentText } from '../../src/database/history/moment.ts';
 import { PageFile } from '../../src/database/history/page-file.ts';
 import type { Draw } from '../common/random.ts';
 import { isOfLog } from './bucket.ts';
@@ -26,7 +29,6 @@ const UNNOTICED_MS = 25_000;
 /** What the archive had at one time, as of its log object `number`. */
 interface Look {
   readonly atMs: number;
-  readonly branch: BranchId;
   readonly number: number;
   readonly groups: readonly Keyed[];
 }
@@ -37,7 +39,9 @@ export class Audit implements Workload {
   readonly #states: States;
   readonly #draw: Draw;
   readonly #health: Health;
-  readonly #looks: Look[] = [];
+  readonly #looks = new Map<BranchId, Look[]>();
+  /** When each branch was last seen to be the newest, in Unix milliseconds. */
+  readonly #lastMs = new Map<BranchId, number>();
   /** In how many looks in a row the writer has reported no lag. */
   #calmLooks = 0;
 
@@ -63,38 +67,57 @@ export class Audit implements Workload {
   async #look(count: number): Promise<void> {
     const { world, bucket } = this.#cluster;
     world.violate('archive', await this.#health.check());
-    if (bucket.isEmpty) return;
-    await this.#unlessLost(async () => {
-      const reader = await bucket.read();
-      const groups = groupsIn(reader.manifest);
-      for (const damage of [...reader.warnings, reader.damage])
-        if (damage !== null && !bucket.explains(damage)) world.violate('archive', damage);
-      for (const group of groups) this.#checkEnds(group);
-      checkEndedGroups(world, this.#states, reader.manifest);
-      const earlier = this.#lookToKeep(reader.manifest);
-      for (const group of earlier?.groups ?? []) this.#checkKept(group, groups);
-      const before = this.#looks.at(-1)?.groups ?? [];
-      const known = new Set(before.flatMap(({ spans }) => spans.map(({ id }) => id)));
-      this.#looks.push({
-        atMs: world.now,
-        branch: bucket.branch,
-        number: reader.manifest.number,
-        groups,
-      });
-      // A new base takes over the entries that arrived during its upload.
-      for (const archived of groups)
-        for (const span of archived.spans.slice(1).filter(({ id, log }) => log && !known.has(id)))
-          await this.#unlessLost(async () => {
-            using pages = new PageFile(new MemoryDisk(), '/pages');
-            await rebuildFrom(reader, { archived, span, moment: LATEST }, pages);
-            world.count('archive bases renewed');
-          });
-      for (const group of this.#draw.shuffle(groups).slice(0, count))
-        await this.#unlessLost(() => this.#compare(reader, group));
-      this.#checkAll(reader, groups);
-      // A writer knows of a loss only after its next check, which `Health` judges.
-      if (reader.damage === null && this.#health.isLossOverdue) this.#checkLag(groups);
-    });
+    for (const branch of this.#looks.keys())
+      if (branch !== bucket.branch)
+        await this.#unlessLost(async () => {
+          if (!(await this.#mayBeDeleted(branch))) await this.#lookAt(branch, count);
+        });
+    if (!bucket.isEmpty) await this.#unlessLost(() => this.#lookAt(bucket.branch, count));
+  }
+
+  async #lookAt(branch: BranchId, count: number): Promise<void> {
+    const { world, bucket } = this.#cluster;
+    const isLast = branch === bucket.branch;
+    const looks = this.#looks.get(branch) ?? [];
+    this.#looks.set(branch, looks);
+    const reader = await bucket.read(branch);
+    const groups = groupsIn(reader.manifest);
+    for (const damage of [...reader.warnings, reader.damage])
+      if (damage !== null && !bucket.explains(damage)) world.violate('archive', damage);
+    for (const group of groups) this.#checkEnds(group);
+    checkEndedGroups(world, this.#states, reader.manifest);
+    const earlier = this.#lookToKeep(looks, reader.manifest);
+    for (const group of earlier?.groups ?? []) this.#checkKept(group, groups);
+    const before = looks.at(-1)?.groups ?? [];
+    const known = new Set(before.flatMap(({ spans }) => spans.map(({ id }) => id)));
+    looks.push({ atMs: world.now, number: reader.manifest.number, groups });
+    if (isLast) this.#lastMs.set(branch, world.clock.calendar());
+    else world.count('earlier branches judged');
+    // A new base takes over the entries that arrived during its upload.
+    for (const archived of groups)
+      for (const span of archived.spans.slice(1).filter(({ id, log }) => log && !known.has(id)))
+        await this.#unlessLost(async () => {
+          using pages = new PageFile(new MemoryDisk(), '/pages');
+          await rebuildFrom(reader, { archived, span, moment: LATEST }, pages);
+          world.count('archive bases renewed');
+        });
+    for (const group of this.#draw.shuffle(groups).slice(0, count))
+      await this.#unlessLost(() => this.#compare(reader, group));
+    await this.#checkAll(branch, reader);
+    // A writer knows of a loss only after its next check, which `Health` judges.
+    if (isLast && reader.damage === null && this.#health.isLossOverdue) this.#checkLag(groups);
+  }
+
+  /** Whether an earlier branch is settled, and a whole retention has passed since it was the last. */
+  async #mayBeDeleted(id: BranchId): Promise<boolean> {
+    const { world, bucket } = this.#cluster;
+    const { archiveRetentionMs: retentionMs = Infinity } = bucket.settings;
+    if (retentionMs === Infinity) return false;
+    const { branches } = await Archive.open(bucket.access);
+    const branch = branches.find((one) => one.id === id) ?? { id, newest: 0, manifest: null };
+    const settledMs = closingOf(branches, branch)?.settledMs ?? Infinity;
+    const sinceMs = Math.max(world.clocks.earliestOf(settledMs), this.#lastMs.get(id) ?? 0);
+    return settledMs < Infinity && sinceMs <= world.clock.calendar() - retentionMs + 1000;
   }
 
   /** Runs a check. Its reading may fail only for an object that the bucket has lost. */
@@ -109,14 +132,12 @@ export class Audit implements Workload {
    * Returns the newest look whose content the archive must still have. It may have dropped the last
    * objects of a deposed writer, and whatever follows a lost part of its log.
    */
-  #lookToKeep({ skipped = [] }: Manifest): Look | undefined {
+  #lookToKeep(looks: readonly Look[], { skipped = [] }: Manifest): Look | undefined {
     const { world, bucket } = this.#cluster;
     const lossAt = bucket.lastLossAt(isOfLog);
-    const look = this.#looks.findLast(
-      ({ number, atMs, branch }) =>
-        branch === bucket.branch &&
-        atMs > lossAt &&
-        !skipped.some(({ after, through }) => after < number && number < through),
+    const look = looks.findLast(
+      ({ number, atMs }) =>
+        atMs > lossAt && !skipped.some(({ after, through }) => after < number && number < through),
     );
     world.count(look === undefined ? 'archive looks without an earlier' : 'archive looks compared');
     return look;
@@ -187,8 +208,9 @@ export class Audit implements Workload {
   }
 
   /** A cluster that is restored to the time at which a group got its name has that group. */
-  #checkAll(reader: Reader, groups: readonly Keyed[]): void {
+  async #checkAll(branch: BranchId, own: Reader): Promise<void> {
     const { world, bucket } = this.#cluster;
+    const groups = groupsIn(own.manifest);
     const isWhole = ({ spans, begins, ending }: Keyed): boolean =>
       spans[0]?.point.index === begins && ending !== 'lost';
     // The new base after a damaged span may leave a gap.
@@ -204,12 +226,16 @@ export class Audit implements Workload {
       const clockMs = namedMs + marginMs;
       if (clockMs + marginMs >= world.clocks.earliestOf(untilMs ?? world.clock.calendar()))
         continue;
-      const moment = momentIn(reader, { ...LATEST, clockMs }, world.clock.calendar());
+      const asked = { ...LATEST, clockMs };
+      const reader = this.#looks.size === 1 ? own : await this.#openAt(asked, branch);
+      const moment = momentIn(reader, asked, world.clock.calendar());
       const chosen = attempt(() => chooseAll(reader, moment).databases);
+      // A later cluster may have had writes of that time, which the branch lacks.
+      const isCut = !isDeepStrictEqual(reader.manifest.databases, own.manifest.databases);
       const what = `a restore of the cluster to ${momentText(moment)}`;
       world.count(`archived clusters ${typeof chosen === 'string' ? 'refused' : 'compared'}`);
       if (typeof chosen === 'string')
-        world.violate('archive', mayRefuse ? null : `${what}: ${chosen}`);
+        world.violate('archive', mayRefuse || isCut ? null : `${what}: ${chosen}`);
       else if (chosen.get(name)?.archived.key !== key)
         world.violate('archive', `${what} does not have ${key} as ${name}`);
       else if (
@@ -217,6 +243,16 @@ export class Audit implements Workload {
       )
         world.violate('archive', `${what} mixes two clusters`);
     }
+  }
+
+  /** Opens the branch that a restore to a time takes, if `branch` is a part of its past. */
+  async #openAt(moment: Moment, branch: BranchId): Promise<Reader> {
+    const { world, bucket } = this.#cluster;
+    const archive = await Archive.open(bucket.access);
+    const { branches } = archive;
+    const heads = branches.filter((one) => lineOf(branches, one).some(({ id }) => id === branch));
+    const head = heads.find(({ id }) => id === bucket.branch) ?? heads.at(-1);
+    return await archive.read({ moment, nowMs: world.clock.calendar() }, head);
   }
 
   /** The writer must know how far the archive is behind. */

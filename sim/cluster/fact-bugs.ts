@@ -66,7 +66,13 @@ export const FACT_BUGS: Readonly<Record<string, Bug>> = {
   },
   'facts: recover misses a growing archive': {
     story: 'src/cli/recover/archive-check.test.ts',
-    edits: [['cli/recover/archive-check.ts', 'later.number > manifest.number', 'false']],
+    edits: [
+      [
+        'cli/recover/archive-check.ts',
+        '(await readBranch(access, branch)).newest > newest',
+        'false',
+      ],
+    ],
   },
   'facts: recover trusts a damaged archive': {
     story: 'src/cli/recover/archive-check.test.ts',
@@ -74,7 +80,9 @@ export const FACT_BUGS: Readonly<Record<string, Bug>> = {
   },
   "facts: recover trusts another cluster's archive": {
     story: 'src/cli/recover/archive-check.test.ts',
-    edits: [['cli/recover/archive-check.ts', ' || manifest.cluster !== survived.cluster', '']],
+    edits: [
+      ['node/recovery/archive-plan.ts', ' && survivor.survivedFor(writer)?.cluster === writer', ''],
+    ],
   },
   'facts: recover takes a refusing node for lost': {
     story: 'src/cli/recover/others.test.ts',

@@ -3,6 +3,7 @@
 import type { Bug } from './bug.ts';
 
 const BACKLOG = 'cluster/archive/backlog.ts';
+const BRANCHES = 'cluster/archive/branches/archive.ts';
 const CHANGES = 'cluster/archive/catalog-changes.ts';
 const INVENTORY = 'cluster/archive/inventory.ts';
 const ENCRYPTED = 'cluster/archive/encrypted-store.ts';
@@ -49,8 +50,8 @@ export const HISTORY_BUGS: Readonly<Record<string, Bug>> = {
     edits: [[ENCRYPTED, "bytes)) === 'created'", "bytes)) !== 'unsupported'"]],
   },
   'archive: a takeover calls a group whole that has ended': {
-    story: 'script/early-drop',
-    edits: [[CHANGES, "ending: 'cut'", "ending: 'whole'"]],
+    story: 'script/unarchived-writes',
+    edits: [[BRANCHES, "...archived, ending: 'lost'", "...archived, ending: 'whole'"]],
   },
   'archive: no warning for an end that is not uploaded': {
     story: 'script/early-drop',
@@ -60,7 +61,7 @@ export const HISTORY_BUGS: Readonly<Record<string, Bug>> = {
   },
   'archive: misses a rename': {
     story: 'script/archived-names',
-    edits: [[CHANGES, '...before, ...names, name, lineage', 'name, ...before, ...names, lineage']],
+    edits: [[CHANGES, '...names, ...facts', '...names, ...facts, name: before.name']],
   },
   'archive: misses the last entries before a load': {
     story: 'archive/names',
@@ -97,14 +98,8 @@ export const HISTORY_BUGS: Readonly<Record<string, Bug>> = {
     edits: [['cluster/archive/keys.ts', '...(old?.dataKeys ?? []), added', 'added']],
   },
   'archive: a takeover does not end the earlier databases': {
-    story: 'script/early-drop',
-    edits: [
-      [
-        CHANGES,
-        'known?.ending === null) {',
-        'key === keyOf(cluster, group) && known?.ending === null) {',
-      ],
-    ],
+    story: 'script/recovery-ahead',
+    edits: [[BRANCHES, "if (place === 'before') return at;", "if (place === 'before') continue;"]],
   },
   'archive: overlooks a database that wakes': {
     story: 'objects/restore',
@@ -128,7 +123,7 @@ export const HISTORY_BUGS: Readonly<Record<string, Bug>> = {
   },
   'archive: a recovered node replaces newer data': {
     story: 'script/newer-archive',
-    edits: [['cluster/archive/owner.ts', 'checkNothingIsLost(manifest, claimant);', '']],
+    edits: [['cluster/archive/branches/fork.ts', 'await isContained(branch, forking)', 'true']],
   },
   'archive: a second recovery forgets the first': {
     story: 'script/newer-archive',

@@ -53,7 +53,7 @@ export const DAMAGED_ARCHIVE_BUGS: Readonly<Record<string, Bug>> = {
   },
   'damaged archive: the objects of another archive are deleted': {
     story: 'objects/other-archives',
-    edits: [['cluster/archive/owned-store.ts', 'isOwn !== true', 'false']],
+    edits: [['cluster/archive/owned-store.ts', 'if (!isOwn)', 'if (false)']],
   },
   'damaged archive: the log ends where its listing does': {
     story: 'objects/lying-store',

@@ -45,6 +45,6 @@ export const CLONE_BUGS: Readonly<Record<string, Bug>> = {
   },
   'clones: separate keeps the archive': {
     story: 'clones/separate',
-    edits: [['cluster/catalog/origin.ts', "IN ('cluster', ", 'IN (']],
+    edits: [['cluster/catalog/origin.ts', "withoutNotes('cluster', ", 'withoutNotes(']],
   },
 };

@@ -1,26 +1,18 @@
 /** Asks the archive for the past of names, as `quorlite restore` and `--restore-at` do. */
 
-import { MemoryDisk } from '../../../src/base/disk/memory-disk.ts';
 import { QuorliteError } from '../../../src/base/pure/errors.ts';
+import { Archive } from '../../../src/cluster/archive/branches/archive.ts';
+import { readerOf } from '../../../src/cluster/archive/branches/read.ts';
 import { changeTo } from '../../../src/cluster/archive/catalog-changes.ts';
-import {
-  type Choice,
-  chooseAll,
-  chooseByName,
-  momentIn,
-} from '../../../src/cluster/archive/choose.ts';
+import { chooseAll, chooseByName, momentIn } from '../../../src/cluster/archive/choose.ts';
 import { groupsIn } from '../../../src/cluster/archive/holders.ts';
-import { clusterOf } from '../../../src/cluster/archive/manifest.ts';
 import type { Reader } from '../../../src/cluster/archive/reader.ts';
-import { rebuildFrom } from '../../../src/cluster/archive/restore.ts';
+import { openArchive } from '../../../src/cluster/archive/restore.ts';
 import { LATEST, type Moment, parseMoment } from '../../../src/database/history/moment.ts';
-import { PageFile } from '../../../src/database/history/page-file.ts';
-import { PAGE_BYTES } from '../../../src/sqlite/pages/base-file.ts';
-import { toPlain } from '../../../src/sqlite/pages/first-page.ts';
 import type { Answer } from '../cluster.ts';
 import { checkLag } from '../lacks.ts';
 import type { Running } from '../machine.ts';
-import { idsOfFile } from '../rows.ts';
+import { rowsOf } from '../other-branches.ts';
 import { judge } from './judge.ts';
 import { type Mark, type Promised, textOf } from './model.ts';
 import type { Owner } from './owner.ts';
@@ -41,7 +33,7 @@ export async function awaitArchive(setting: Setting, owners: readonly Owner[]): 
     const isCalmSince = (sinceMs: number): boolean => setting.isCalmSince(sinceMs);
     checkLag(world, setting.states, reader.manifest, { lagMs: writer.lagMs, isCalmSince });
     for (const owner of owners.filter(({ unsure }) => unsure === null)) {
-      const found = await attempt(() => contentsOf(reader, owner, null));
+      const found = await attempt(() => contentsOf(owner, null));
       const [got, wanted] = [
         found.kind === 'done' ? found.value : JSON.stringify(found),
         textOf(owner.model.contents),
@@ -60,8 +52,7 @@ export async function awaitArchive(setting: Setting, owners: readonly Owner[]): 
 /** Checks each name of an owner at a mark, alone and as a part of its cluster. */
 export async function checkArchivedMark(owner: Owner, mark: Mark): Promise<void> {
   const { setting, model } = owner;
-  const { world, bucket } = setting.cluster;
-  const reader = await bucket.read();
+  const { world } = setting.cluster;
   const common = { invariant: 'moments', mark, beganMs: world.now } as const;
   const excuse = excuseFor(setting, mark);
   const mayBeEarlier = !setting.isArchived(mark);
@@ -70,9 +61,10 @@ export async function checkArchivedMark(owner: Owner, mark: Mark): Promise<void>
     const rows =
       mark.era === setting.era ? model.rowsAt(name, mark) : mark.contents.get(name)?.rows;
     if (rows === undefined) continue;
-    const answer = await attempt(() =>
-      rowsOf(reader, chooseByName(reader, name, momentOf(reader, owner, mark))),
-    );
+    const answer = await attempt(async () => {
+      const { reader, moment } = await openAt(owner, mark, name);
+      return await rowsOf(reader, chooseByName(reader, name, moment));
+    });
     const what = `the archive's ${name} at ${mark.time}`;
     const promised: Promised = {
       rows,
@@ -82,7 +74,7 @@ export async function checkArchivedMark(owner: Owner, mark: Mark): Promise<void>
     judge(setting, model, { ...common, kind: 'archive by time', what, promised }, answer);
   }
   if (mayBeEarlier || isExpired(setting, mark)) return;
-  const found = await attempt(() => contentsOf(reader, owner, mark));
+  const found = await attempt(() => contentsOf(owner, mark));
   const what = `the archive's cluster at ${mark.time}`;
   const promised = { rows: [], excuse, mayBeEarlier };
   const question = { ...common, kind: 'archived cluster', what, promised };
@@ -110,7 +102,7 @@ export async function checkUpgrade({ cluster, states }: Setting): Promise<void> 
     matched: null,
     names: new Map(),
     leftOut: new Set(),
-    start: null,
+    start: manifest.takenMs === 0 ? null : { sinceMs: manifest.takenMs, lastRow: Infinity },
     inherited: new Map(),
     timeMs: manifest.timeMs,
     isOld: () => false,
@@ -125,17 +117,17 @@ export async function checkUpgrade({ cluster, states }: Setting): Promise<void> 
 /** Had this cluster been lost before it uploaded a copy, the next one could still be restored. */
 export async function checkEarlyLoss({ cluster }: Setting): Promise<void> {
   const { world, bucket } = cluster;
-  const { manifest } = await bucket.read();
+  const archive = await Archive.open(bucket.access);
+  const { manifest } = readerOf(archive.present);
   if (manifest.takenMs === 0) return;
-  const own = clusterOf(manifest.cluster ?? '');
-  const databases = { ...manifest.databases };
-  for (const [key, one] of Object.entries(databases))
-    if (clusterOf(key) === own) databases[key] = { ...one, spans: [] };
-    // As after a restore to a time before its drop, an inherited database has no earlier copy.
-    else if (one.name === 'steady') Reflect.deleteProperty(databases, key);
-  const answer = await attempt(() =>
-    Promise.resolve(chooseAll({ manifest: { ...manifest, databases } }, LATEST)),
-  );
+  for (const branch of archive.branches) {
+    const databases = branch.manifest?.databases ?? {};
+    for (const [key, one] of Object.entries(databases))
+      if (branch.manifest === manifest) databases[key] = { ...one, spans: [] };
+      // As after a restore to a time before its drop, an inherited database has no earlier copy.
+      else if (one.name === 'steady') Reflect.deleteProperty(databases, key);
+  }
+  const answer = await attempt(async () => chooseAll(await archive.read(), LATEST));
   world.count(`cluster lost before its first copies: ${answer.kind}`);
   // The earlier cluster may have expired by now.
   if (answer.kind === 'refused' && !answer.message.includes('has no database'))
@@ -155,9 +147,10 @@ export function isExpired({ cluster }: Setting, { atMs }: Pick<Mark, 'atMs'>): b
 }
 
 /** Describes what a cluster that is restored to a mark, or to the last state, has of an owner. */
-async function contentsOf(reader: Reader, owner: Owner, mark: Mark | null): Promise<string> {
+async function contentsOf(owner: Owner, mark: Mark | null): Promise<string> {
   const { names } = owner;
-  const { databases, warnings } = chooseAll(reader, momentOf(reader, owner, mark));
+  const { reader, moment } = await openAt(owner, mark);
+  const { databases, warnings } = chooseAll(reader, moment);
   const contents = new Map<string, { rows: readonly number[] }>();
   for (const [name, choice] of databases)
     if (names.includes(name)) contents.set(name, { rows: await rowsOf(reader, choice) });
@@ -167,19 +160,17 @@ async function contentsOf(reader: Reader, owner: Owner, mark: Mark | null): Prom
   return textOf(contents);
 }
 
-function momentOf(reader: Reader, { setting }: Owner, mark: Mark | null): Moment {
-  const nowMs = setting.cluster.world.clock.calendar();
-  return momentIn(reader, mark === null ? LATEST : parseMoment(mark.time), nowMs);
-}
-
-async function rowsOf(reader: Reader, choice: Choice): Promise<readonly number[]> {
-  using pages = new PageFile(new MemoryDisk(), '/pages');
-  await rebuildFrom(reader, choice, pages);
-  const bytes = new Uint8Array(pages.pageCount * PAGE_BYTES);
-  for (let page = 1; page <= pages.pageCount; page++)
-    pages.read(page, bytes, (page - 1) * PAGE_BYTES);
-  if (bytes.length > 0) toPlain(bytes, false);
-  return idsOfFile(bytes);
+/** Opens the branch that has served at a mark, or the present one. */
+async function openAt(
+  { setting }: Owner,
+  mark: Mark | null,
+  name?: string,
+): Promise<{ reader: Reader; moment: Moment }> {
+  const { world, bucket } = setting.cluster;
+  const nowMs = world.clock.calendar();
+  const moment = mark === null ? LATEST : parseMoment(mark.time);
+  const reader = await openArchive(bucket.access, { moment, name, nowMs });
+  return { reader, moment: momentIn(reader, moment, nowMs) };
 }
 
 async function attempt<T>(run: () => Promise<T>): Promise<Answer<T>> {

@@ -93,9 +93,9 @@ export const ERA_BUGS: Readonly<Record<string, Bug>> = {
     story: 'eras/archive',
     edits: [
       [
-        'cluster/archive/writer.ts',
-        'start: this.#start',
-        'start: this.#start && { sinceMs: timeMs + 20_000, lastRow: Infinity }',
+        'cluster/archive/branches/fork.ts',
+        'reason, sinceMs, ...gaps',
+        'reason, sinceMs: sinceMs + 20_000, ...gaps',
       ],
     ],
   },
@@ -161,7 +161,7 @@ export const ERA_BUGS: Readonly<Record<string, Bug>> = {
   },
   'eras: a load forgets the replies': {
     story: 'script/retry-after-a-restore',
-    edits: [['cluster/history/publish.ts', 'database.pragmas, replies }', 'database.pragmas }']],
+    edits: [['cluster/history/publish.ts', 'database.pragmas, replies,', 'database.pragmas,']],
   },
   'eras: a replaced group forgets its lost indexes': {
     story: 'script/lost-index',
@@ -177,7 +177,7 @@ export const ERA_BUGS: Readonly<Record<string, Bug>> = {
   },
   'eras: an erased database holds up the cluster': {
     story: 'eras/archive',
-    edits: [['cluster/archive/choose.ts', "lineage.at(-1)?.ending === 'lost'", 'false']],
+    edits: [['cluster/archive/choose.ts', "last?.ending === 'lost'", 'false']],
   },
   'eras: an upgrade dates all names from the takeover': {
     story: 'eras/archive',

@@ -1,13 +1,23 @@
 /** Scripts in which the store of the archive is slow, or loses objects. `Audit` judges them. */
 
 import { must } from '../../../src/base/pure/assert.ts';
-import { chooseAll } from '../../../src/cluster/archive/choose.ts';
+import { messageOf } from '../../../src/base/pure/errors.ts';
+import { ROOT } from '../../../src/cluster/archive/branches/records.ts';
+import { chooseAll, chooseByName } from '../../../src/cluster/archive/choose.ts';
 import { LogWriter } from '../../../src/cluster/archive/log-writer.ts';
 import { Outdated } from '../../../src/cluster/archive/outdated.ts';
+import { openArchive } from '../../../src/cluster/archive/restore.ts';
 import { ArchiveWriter } from '../../../src/cluster/archive/writer.ts';
 import { LATEST } from '../../../src/database/history/moment.ts';
 import { intercept } from '../intercept.ts';
 import { checkEndedGroups, checkLag } from '../lacks.ts';
+import {
+  dataOfBranch,
+  expectBranchLoss,
+  expectChoice,
+  expectRowsInBranch,
+  rowsOf,
+} from '../other-branches.ts';
 import { recover, runRecover } from '../recover.ts';
 import { append, fileWith, upload } from '../rows.ts';
 import { SHARED } from '../sessions.ts';
@@ -179,7 +189,7 @@ export async function breakLog(steps: ScriptSteps): Promise<void> {
   await steps.pause(2000);
 }
 
-/** The survivor lacks a write, and the archive is down. It keeps the write until it is given up. */
+/** The survivor lacks a write, and the archive is down. The root must keep the write. */
 export async function recoverBehindArchive(steps: ScriptSteps): Promise<void> {
   const { cluster, world, first: survivor } = steps;
   const { bucket } = cluster;
@@ -195,16 +205,20 @@ export async function recoverBehindArchive(steps: ScriptSteps): Promise<void> {
   const owner = must((await bucket.read()).manifest.cluster, () => 'The archive is empty');
   // The recorded states include the lost one, so they count only for the old cluster.
   steps.states.end(owner, false);
-  for (const attempt of ['first', 'second']) {
+  const archived = await dataOfBranch(bucket, ROOT);
+  for (const rows of ['2', '2,3']) {
     bucket.isDown = true;
     await recover(cluster, survivor);
-    await steps.insist(survivor, 'write', ({ db }) => append(db, 2, false));
+    await steps.insist(survivor, 'write', ({ db }) => append(db, Number(rows.at(-1)), false));
     bucket.isDown = false;
     await steps.pause(15_000);
-    if ((await bucket.read()).manifest.cluster !== owner)
-      world.violate('archive', `the ${attempt} recovery has replaced newer data`);
-    if (!/changes to main until/.test(bucket.writers[0]?.error ?? ''))
-      world.violate('archive', `after the ${attempt} recovery, the status names no loss`);
+    await expectBranchLoss(cluster, survivor, { branch: ROOT, text: /writes to main until/ });
+    await expectChoice(cluster, [ROOT, bucket.branch]);
+    await expectRowsInBranch(cluster, ROOT, { name: 'main', rows: '1' });
+    await expectRowsInBranch(cluster, bucket.branch, { name: 'main', rows });
+    if ((await dataOfBranch(bucket, ROOT)) !== archived)
+      world.violate('archive', 'a recovery has replaced newer data');
+    await endStates(steps);
   }
   cluster.lose(survivor);
   const flags = { purpose: 'replace', acceptsLoss: false, archive: bucket.access } as const;
@@ -212,6 +226,47 @@ export async function recoverBehindArchive(steps: ScriptSteps): Promise<void> {
   if (refusal?.includes('--prefer') !== true)
     world.violate('archive', `a recovery does not ask which writes to keep: ${refusal}`);
   await recover(cluster, survivor, true);
+}
+
+/** The survivor has writes that never reach the archive. Their time must not give earlier rows. */
+export async function recoverAfterOutage(steps: ScriptSteps): Promise<void> {
+  const { cluster, world, first } = steps;
+  const { bucket } = cluster;
+  world.isWorking = false;
+  const write = async (id: number): Promise<void> => {
+    for (const name of ['main', SHARED])
+      await steps.demand(first, 'write', ({ db }) => append(db.database(name), id, false));
+    await steps.pause(4000);
+  };
+  await write(1);
+  bucket.isReadOnly = true;
+  await write(2);
+  const moment = { ...LATEST, clockMs: world.clock.calendar() };
+  await steps.pause(1000);
+  await steps.demand(first, 'drop', ({ db }) => db.databases.drop(SHARED));
+  await steps.pause(1000);
+  await endStates(steps);
+  await recover(cluster, first);
+  bucket.isReadOnly = false;
+  await steps.pause(10_000);
+  if (bucket.branch === ROOT) world.violate('archive', 'the recovered cluster has no branch');
+  for (const name of ['main', SHARED]) {
+    const reader = await openArchive(bucket.access, { moment, name });
+    const restore = async (): Promise<string> =>
+      (await rowsOf(reader, chooseByName(reader, name, moment))).join();
+    const found = await restore().catch(messageOf);
+    if (found !== '1,2' && !found.startsWith('the archive has it from'))
+      world.violate('moments', `${name} had the rows 1,2, and a restore gives ${found}`);
+  }
+}
+
+/** Keeps the states so far for the writer of the last branch. Its successor has the same groups. */
+async function endStates({ cluster, states }: ScriptSteps): Promise<void> {
+  const { manifest } = await cluster.bucket.read();
+  states.end(
+    must(manifest.cluster, () => 'The archive is empty'),
+    true,
+  );
 }
 
 /** The archive hears of a drop before it has the last entries. A restore must warn of that. */

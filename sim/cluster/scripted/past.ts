@@ -1,6 +1,7 @@
 /** Scripts in which a database goes back to an earlier state. */
 
 import { chooseByName } from '../../../src/cluster/archive/choose.ts';
+import { openArchive } from '../../../src/cluster/archive/restore.ts';
 import { LATEST } from '../../../src/database/history/moment.ts';
 import { restoreAll } from '../archived.ts';
 import type { Restoring, Running } from '../machine.ts';
@@ -115,11 +116,11 @@ export async function recoverAhead(steps: ScriptSteps): Promise<void> {
     await appendAndRead(db.database('young'), 1);
   });
   await steps.pause(5000);
+  const nowMs = world.clock.calendar();
+  const moment = { ...LATEST, clockMs: nowMs };
+  const reader = await openArchive(cluster.bucket.access, { moment, name: 'young', nowMs });
   // This throws if no database had the name at that time.
-  chooseByName(await cluster.bucket.read(), 'young', {
-    ...LATEST,
-    clockMs: world.clock.calendar(),
-  });
+  chooseByName(reader, 'young', moment);
 }
 
 /** A recovery loses an entry. No stream may resume there, and no fork may begin there. */

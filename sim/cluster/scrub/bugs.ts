@@ -44,7 +44,14 @@ export const SCRUB_BUGS: Readonly<Record<string, Bug>> = {
   },
   'scrub: an archive that has failed once is not opened again': {
     story: 'scrub/read',
-    edits: [['cluster/archive/blobs/repair-source.ts', 'opened = null;\n      return', 'return']],
+    edits: [
+      ['cluster/archive/blobs/repair-source.ts', 'if (best === null) opened = null;', ''],
+      [
+        'cluster/archive/blobs/repair-source.ts',
+        'opened = null;\n      return null',
+        'return null',
+      ],
+    ],
   },
   'scrub: damaged history goes before its replacement has come': {
     story: 'scrub',

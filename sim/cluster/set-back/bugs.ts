@@ -10,7 +10,7 @@ export const SET_BACK_BUGS: Readonly<Record<string, Bug>> = {
     edits: [[WATCH, 'this.isAwaited ? this.#beginWait() : null', 'null']],
   },
   'set-back: writes wait for an unreachable archive': {
-    story: 'set-back/unreachable',
+    story: 'set-back/diverged',
     edits: [[WATCH, 'scope.after(WAIT_MS[this.#stage],', 'scope.after(1e6,']],
   },
   'set-back: a database that elects before the catalog takes writes': {
@@ -64,7 +64,7 @@ export const SET_BACK_BUGS: Readonly<Record<string, Bug>> = {
   },
   'set-back: the writer uploads before it has compared the logs': {
     story: 'set-back/alone-row',
-    edits: [[WATCH, 'this.#isCompared && known === null && !isChanged', 'true']],
+    edits: [[WATCH, 'this.#isCompared && known === null && !this.#isDoubted', 'true']],
   },
   'set-back: users and settings are not compared': {
     story: 'set-back/alone',

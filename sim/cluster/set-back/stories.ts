@@ -1,10 +1,12 @@
 /**
  * The promise: a cluster that can read its archive acknowledges no change after its disks were set
- * back under it, and no such cluster uploads anything. Any other cluster serves.
+ * back under it, and no such cluster uploads anything. One that has taken changes meanwhile goes on
+ * in a branch of its own, and reports the other. Any other cluster serves.
  */
 
 import { assert, must } from '../../../src/base/pure/assert.ts';
 import { CleanupStack } from '../../../src/base/pure/cleanup-stack.ts';
+import { ROOT } from '../../../src/cluster/archive/branches/records.ts';
 import { ClusterRestore } from '../../../src/cluster/archive/restore-cluster.ts';
 import { Machines } from '../../../src/replication/host/groups/machines.ts';
 import { NodeHost } from '../../../src/replication/host/node-host.ts';
@@ -18,6 +20,12 @@ import { drawQuiet, voters } from '../draw-plan.ts';
 import { Faults } from '../faults.ts';
 import { intercept } from '../intercept.ts';
 import type { Machine, Running } from '../machine.ts';
+import {
+  dataOfBranch,
+  expectBranchLoss,
+  expectChoice,
+  expectRowsInBranch,
+} from '../other-branches.ts';
 import type { Plan } from '../plan.ts';
 import { recover } from '../recover.ts';
 import { starve } from '../recovery/starve.ts';
@@ -58,6 +66,7 @@ export const SET_BACK_STORIES: readonly Story[] = [
   storyOf('starting-voter', [...voters(3), 'replica'], tellStartingVoter),
   storyOf('restore-option', voters(3), tellRestoreOption),
   storyOf('unreachable', voters(3), tellUnreachable),
+  storyOf('diverged', voters(3), tellDiverged),
   storyOf('sound', voters(3), tellSound),
   storyOf('lost-mark', voters(3), tellLostMark),
   storyOf('early-reads', voters(1), tellEarlyReads),
@@ -219,15 +228,44 @@ async function tellUnreachable(steps: ScriptSteps): Promise<void> {
   const { cluster, world, draw } = steps;
   const archived = await setBack(steps, draw.pick(Object.keys(CHANGES)));
   cluster.bucket.isDown = true;
-  const starts = cluster.members.map((machine) => supervise(steps, machine, null));
-  const runs = (): boolean => starts.flat().some(({ isRunning }) => isRunning);
-  for (const [at, kind] of draw.shuffle(Object.keys(CHANGES)).slice(0, 3).entries())
-    await change(steps, kind, 20 + at);
-  world.violate('archive', await world.eventually(20_000, () => (runs() ? null : 'none runs')));
+  const idleness = superviseAll(steps);
+  world.violate('archive', await world.eventually(20_000, idleness));
   cluster.bucket.isDown = false;
   await expectProblem(steps, archived);
   await expectRefusals(steps, 1000);
-  if (runs()) world.violate('archive', 'the application still runs');
+  if (idleness() === null) world.violate('archive', 'the application still runs');
+}
+
+/** The cluster takes changes while it cannot know. Both pasts must stay, and it must go on. */
+async function tellDiverged(steps: ScriptSteps): Promise<void> {
+  const { cluster, world, draw, first } = steps;
+  const { bucket } = cluster;
+  const kind = draw.pick(Object.keys(CHANGES));
+  await setBack(steps, kind);
+  bucket.isDown = true;
+  const archived = await dataOfBranch(bucket, ROOT);
+  const idleness = superviseAll(steps);
+  for (const [at, own] of draw.shuffle(Object.keys(CHANGES)).slice(0, 3).entries())
+    await change(steps, own, 20 + at);
+  world.violate('archive', await world.eventually(20_000, idleness));
+  bucket.isDown = false;
+  for (const machine of cluster.members)
+    await expectBranchLoss(cluster, machine, { branch: ROOT, text: /this cluster lacks/ });
+  await change(steps, 'row', 30);
+  world.violate('archive', await world.eventually(20_000, idleness));
+  let rows = '';
+  await steps.insist(first, 'read', async ({ db }) => (rows = (await idsIn(db)).join()));
+  await expectRowsInBranch(cluster, bucket.branch, { name: 'main', rows });
+  await expectRowsInBranch(cluster, ROOT, { name: 'main', rows: kind === 'row' ? '1,10' : '1' });
+  await expectChoice(cluster, [ROOT, bucket.branch]);
+  if ((await dataOfBranch(bucket, ROOT)) !== archived)
+    world.violate('archive', 'a diverged cluster has changed the other branch');
+}
+
+/** Runs an application. Returns a function that complains while no instance of it runs. */
+function superviseAll(steps: ScriptSteps): () => string | null {
+  const starts = steps.cluster.members.map((machine) => supervise(steps, machine, null));
+  return () => (starts.flat().some(({ isRunning }) => isRunning) ? null : 'no application runs');
 }
 
 /** Power fails around uploads, and the newest objects are lost. No write may be refused. */
@@ -358,7 +396,7 @@ async function expectProblem({ cluster, world }: ScriptSteps, archived: string):
 }
 
 async function contentOf({ bucket }: Cluster): Promise<string> {
-  return JSON.stringify((await bucket.read()).manifest);
+  return `${bucket.branch} ${JSON.stringify((await bucket.read()).manifest)}`;
 }
 
 /** Runs an application with the machine's next or present process. Returns its instances so far. */

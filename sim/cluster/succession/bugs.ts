@@ -4,7 +4,7 @@ import type { Bug } from '../bug.ts';
 
 const SUCCESSION = 'replication/host/identity/succession.ts';
 const WATCH = 'cluster/archive/takeover-watch.ts';
-const NOTICE = 'cluster/archive/takeover-notice.ts';
+const NOTICE = 'cluster/archive/older/takeover-wait.ts';
 
 /** The bugs, by name. */
 export const SUCCESSION_BUGS: Readonly<Record<string, Bug>> = {
@@ -41,19 +41,27 @@ export const SUCCESSION_BUGS: Readonly<Record<string, Bug>> = {
     edits: [[WATCH, ', ...node.opened.transport.connected()', '']],
   },
   'succession: a restore does not wait for the owner': {
-    story: 'succession/owner',
+    story: 'succession/older-owner',
     edits: [[NOTICE, 'clock.now() + waitMs', 'clock.now()']],
   },
   'succession: an idle owner does not answer': {
+    story: 'succession/older-owner',
+    edits: [['cluster/archive/writer.ts', 'this.#notices.isAnswerDue || ', '']],
+  },
+  'succession: an idle owner leaves its branch closed': {
     story: 'succession/owner',
-    edits: [['cluster/archive/writer.ts', ' || this.#checks.notices.isAnswerDue', '']],
+    edits: [['cluster/archive/writer.ts', ' || isFirst || mustOpen', ' || isFirst']],
   },
   'succession: a node stops before its takeover': {
-    story: 'succession/brief',
+    story: 'succession/older-brief',
     edits: [['cluster/archive/service.ts', 'leftMs <= 0', 'true']],
   },
+  'succession: a new writer forgets a trial before it has answered': {
+    story: 'succession/unanswered',
+    edits: [['cluster/archive/take-over.ts', '(isOpen && {', '(plan === null && {']],
+  },
   'succession: a restart forgets a trial': {
-    story: 'succession/trial',
+    story: 'succession/unanswered',
     edits: [[WATCH, "noted({ writer: '' })", 'noted({})']],
   },
 };

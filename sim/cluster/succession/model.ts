@@ -5,8 +5,10 @@
 
 import { messageOf } from '../../../src/base/pure/errors.ts';
 import type { ProblemKind } from '../../../src/base/pure/problems/table.ts';
+import type { BranchId } from '../../../src/cluster/archive/branches/records.ts';
 import { Site } from '../clones/site.ts';
 import type { Machine } from '../machine.ts';
+import { expectRowsInBranch } from '../other-branches.ts';
 import { runRecover } from '../recover.ts';
 
 /** A node without a leader reads the archive well within this time. */
@@ -20,6 +22,11 @@ export class SuccessionModel extends Site {
   readonly #rows: number[] = [];
   /** The old machine that has acknowledged a row after its cluster was replaced. */
   #staleWriter: Machine | null = null;
+
+  /** The rows of the current cluster. */
+  get rows(): readonly number[] {
+    return this.#rows;
+  }
 
   /** Switches machines off, which are old from now on. */
   replace(machines: readonly Machine[]): void {
@@ -38,6 +45,11 @@ export class SuccessionModel extends Site {
       const found = (await this.#rowsAt(machine)).join();
       if (found !== this.#rows.join()) this.world.violate('identity', `${machine.id} has ${found}`);
     }
+  }
+
+  /** Waits until a restore of a branch gives `rows`. */
+  expectArchived(branch: BranchId, rows: readonly number[] = this.#rows): Promise<void> {
+    return expectRowsInBranch(this.cluster, branch, { name: 'main', rows: rows.join() });
   }
 
   /** Writes a row to the old cluster. */
@@ -120,15 +132,15 @@ export class SuccessionModel extends Site {
 
   #insert(machine: Machine, row: number): Promise<void> {
     return this.insist(machine, `insert ${row}`, ({ db }) =>
-      db.batch(['CREATE TABLE IF NOT EXISTS t (n UNIQUE)', `REPLACE INTO t VALUES (${row})`]),
+      db.batch(['CREATE TABLE IF NOT EXISTS row (id UNIQUE)', `REPLACE INTO row VALUES (${row})`]),
     );
   }
 
   async #rowsAt(machine: Machine): Promise<number[]> {
     let rows: number[] = [];
     await this.insist(machine, 'read', async ({ db }) => {
-      const found = await db.query('SELECT n FROM t ORDER BY n', [], { level: 'linearizable' });
-      rows = found.map(({ n }) => Number(n));
+      const found = await db.query('SELECT id FROM row ORDER BY id', [], { level: 'linearizable' });
+      rows = found.map(({ id }) => Number(id));
     });
     return rows;
   }

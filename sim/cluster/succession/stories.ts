@@ -1,10 +1,20 @@
 /** Old machines boot after their cluster was replaced, and copies claim to replace a live one. */
 
 import { must } from '../../../src/base/pure/assert.ts';
+import { QuorliteError } from '../../../src/base/pure/errors.ts';
+import { Archive } from '../../../src/cluster/archive/branches/archive.ts';
+import { type BranchId, openIn, ROOT } from '../../../src/cluster/archive/branches/records.ts';
+import { ARCHIVE_FORMAT } from '../../../src/cluster/archive/keys.ts';
+import { LogWriter } from '../../../src/cluster/archive/log-writer.ts';
+import { Outdated } from '../../../src/cluster/archive/outdated.ts';
+import { RUNS_FORMAT } from '../../../src/database/state/entry.ts';
+import { NodeHost } from '../../../src/replication/host/node-host.ts';
 import { NOTICE_TIMES } from '../bucket.ts';
 import { cloneOf } from '../clones/staging.ts';
 import { drawPaced } from '../draw-plan.ts';
+import { intercept } from '../intercept.ts';
 import type { Machine } from '../machine.ts';
+import { dataOfBranch, expectBranchLoss, expectChoice } from '../other-branches.ts';
 import { interruptStart, runRecover } from '../recover.ts';
 import type { Story } from '../story.ts';
 import { SuccessionModel } from './model.ts';
@@ -39,7 +49,10 @@ export const SUCCESSION_STORIES: readonly Story[] = [
   storyOf('restored', true, bootAfterRestore),
   storyOf('owner', true, restoreBesideOwner),
   storyOf('brief', true, stopAfterRestore),
+  withOlderRoot(storyOf('older-owner', true, restoreBesideOlderOwner)),
+  withOlderRoot(storyOf('older-brief', true, stopAfterRestore)),
   storyOf('trial', true, restoreBesideOriginal),
+  storyOf('unanswered', true, restartBeforeAnswer),
   storyOf('restart', true, restartAfterTrial),
   storyOf('outage', true, loseBucketAfterTrial),
   storyOf('minority', true, restoreBesideMinority),
@@ -68,6 +81,19 @@ function storyOf(name: string, hasArchive: boolean, script: Script): Story {
       await script(model, { first, second, rest: cluster.machines.slice(1) });
     },
   };
+}
+
+/** No cluster gets beyond the formats of release 0.8, so the first one writes the root in those. */
+function withOlderRoot(story: Story): Story {
+  const script: Story['script'] = async (cluster, states) => {
+    using _older = intercept(NodeHost.prototype, 'requireFormat', (requireFormat) => {
+      return function (this: NodeHost, format): void {
+        requireFormat.call(this, Math.min(format, RUNS_FORMAT - 1));
+      };
+    });
+    await story.script(cluster, states);
+  };
+  return { ...story, script };
 }
 
 /** The old majority may take a write before it meets the recovered node. */
@@ -159,8 +185,35 @@ async function bootAfterRestore(model: SuccessionModel, original: Original): Pro
   restored.retire();
 }
 
-/** The owner is idle, writes rarely or is busy. It keeps its archive, also through an outage. */
+/** An idle owner opens its branch again. Both clusters go on, also after a power failure. */
 async function restoreBesideOwner(model: SuccessionModel, original: Original): Promise<void> {
+  const { world, cluster } = model;
+  const { bucket } = cluster;
+  const all = [original.first, ...original.rest];
+  const trial = model.newMachine('trial');
+  restore(trial);
+  await takeover(model);
+  const { branch } = bucket;
+  const restored = [...model.rows];
+  await world.sleep(NOTICE_TIMES.waitMs);
+  await expectOpen(model, [ROOT, branch]);
+  await model.insist(trial, 'write', ({ db }) => db.execute('REPLACE INTO row VALUES (100)'));
+  await expectBranchLoss(cluster, trial, { branch: ROOT, text: /must choose/ });
+  await expectBothBranches(model, all);
+  for (const machine of [trial, ...all]) machine.crash('power');
+  const archived = await dataOfBranch(bucket, ROOT);
+  trial.start();
+  await world.sleep(YIELD_MS);
+  if ((await dataOfBranch(bucket, ROOT)) !== archived)
+    world.violate('archive', 'a trial has changed the branch of its original');
+  for (const machine of all) machine.start();
+  await expectBothBranches(model, all);
+  await model.expectArchived(branch, [...restored, 100]);
+  trial.retire();
+}
+
+/** An owner of release 0.8 is idle, writes rarely or is busy. It keeps the whole archive. */
+async function restoreBesideOlderOwner(model: SuccessionModel, original: Original): Promise<void> {
   const { world, draw, cluster } = model;
   const all = [original.first, ...original.rest];
   const owner = (await cluster.bucket.read()).manifest.cluster;
@@ -195,34 +248,63 @@ async function stopAfterRestore(model: SuccessionModel, original: Original): Pro
   }
 }
 
-/** A trial has got the archive of a cluster that could not reach it, and which later restarts. */
+/** A trial has closed the branch of a cluster that could not reach it, and which later restarts. */
 async function restoreBesideOriginal(model: SuccessionModel, original: Original): Promise<void> {
   const { world } = model;
   const all = [original.first, ...original.rest];
   const trial = await takeUnnoticed(model);
   await world.sleep(SPREAD_MS);
-  await model.expectServing(all);
-  await model.expectLine(all, /archive.*belongs to the cluster/);
+  await expectBothBranches(model, all);
+  await restartSlowly(model, original);
+  await expectBothBranches(model, all);
+  trial.retire();
+}
+
+/** A new writer has noticed a trial, and the power fails before it can open its branch again. */
+async function restartBeforeAnswer(model: SuccessionModel, original: Original): Promise<void> {
+  const { world, cluster } = model;
+  const all = [original.first, ...original.rest];
+  await hideTrial(model);
+  {
+    const failure = new QuorliteError('disk', 'the bucket is full');
+    await restartVoters(model, all);
+    // The second writer finds the notes that the first has left.
+    const failures = [Outdated.by('a log object')];
+    const fail = (): Promise<never> => Promise.reject(failures.pop() ?? failure);
+    using _full = intercept(LogWriter.prototype, 'append', () => fail);
+    cluster.bucket.isDown = false;
+    await world.sleep(YIELD_MS);
+    await restartSlowly(model, original);
+  }
+  await expectBothBranches(model, all);
+}
+
+/** The power fails, and one node then runs alone for long enough to read the archive. */
+async function restartSlowly(model: SuccessionModel, original: Original): Promise<void> {
+  const { world } = model;
+  const all = [original.first, ...original.rest];
   await world.sleep(SPREAD_MS);
   for (const machine of all) machine.crash('power');
   original.second.start();
   await world.sleep(YIELD_MS);
   for (const machine of all) machine.start();
   await world.sleep(SPREAD_MS);
-  await model.expectServing(all);
-  trial.retire();
 }
 
 /** All voters restart, one at a time, before the original has noticed a trial. */
 async function restartAfterTrial(model: SuccessionModel, original: Original): Promise<void> {
   const all = [original.first, ...original.rest];
   await hideTrial(model);
+  await restartVoters(model, all);
+  await revealTrial(model, all);
+}
+
+async function restartVoters(model: SuccessionModel, all: readonly Machine[]): Promise<void> {
   for (const machine of all.slice(0, 3)) {
     machine.crash('kill');
     machine.start();
     await model.expectServing([machine]);
   }
-  await revealTrial(model, all);
 }
 
 /** The original notices a trial only after a long outage of the bucket. */
@@ -249,14 +331,14 @@ async function restoreBesideMinority(model: SuccessionModel, original: Original)
   restored.retire();
 }
 
-/** The bucket fails as soon as a trial has taken the archive over. */
+/** The bucket fails as soon as a trial has closed the original's branch. */
 async function hideTrial(model: SuccessionModel): Promise<void> {
   const trial = await takeUnnoticed(model);
   model.cluster.bucket.isDown = true;
   trial.retire();
 }
 
-/** Returns a trial that has taken the archive over while the original could not reach it. */
+/** Returns a trial that has begun its branch while the original could not reach it. */
 async function takeUnnoticed(model: SuccessionModel): Promise<Machine> {
   const { bucket, machines } = model.cluster;
   for (const { number } of machines) bucket.cutOff.add(number);
@@ -274,19 +356,45 @@ async function revealTrial(model: SuccessionModel, all: readonly Machine[]): Pro
   cluster.bucket.isDown = false;
   await world.sleep(REREAD_MS);
   if (world.violations.length > 0) return;
-  await model.expectLine(all, /archive.*belongs to the cluster/);
-  await model.expectServing(all);
+  await expectBothBranches(model, all);
 }
 
-async function expectOwner(model: SuccessionModel, owner: string | null): Promise<void> {
-  if ((await model.cluster.bucket.read()).manifest.cluster !== owner)
-    model.world.violate('archive', 'a restore has taken the archive of a living owner');
+/** The original serves, keeps its rows in the root, and reports the branch of the trial. */
+async function expectBothBranches(model: SuccessionModel, all: readonly Machine[]): Promise<void> {
+  const { cluster } = model;
+  const { branch } = cluster.bucket;
+  await model.expectServing(all);
+  await model.expectArchived(ROOT);
+  for (const machine of all)
+    await expectBranchLoss(cluster, machine, { branch, text: /must choose/ });
+  await expectOpen(model, [ROOT, branch]);
+  await expectChoice(cluster, [ROOT, branch]);
+}
+
+async function expectOpen(
+  { world, cluster }: SuccessionModel,
+  ids: readonly BranchId[],
+): Promise<void> {
+  const { branches } = await Archive.open(cluster.bucket.access);
+  const open = openIn(branches).map(({ id }) => id);
+  if (open.join() !== ids.join())
+    world.violate('archive', `the open branches are ${open.join()}, and not ${ids.join()}`);
+}
+
+/** No branch has begun, and release 0.8 could still write the root. */
+async function expectOwner(
+  { world, cluster }: SuccessionModel,
+  owner: string | null,
+): Promise<void> {
+  const { manifest, store } = await cluster.bucket.read();
+  if (manifest.cluster !== owner || store.keys.format >= ARCHIVE_FORMAT.branches)
+    world.violate('archive', 'a restore has taken the archive of a living owner');
 }
 
 async function takeover({ world, cluster }: SuccessionModel): Promise<void> {
   const complaint = await world.eventually(YIELD_MS, async () => {
     const { manifest } = await cluster.bucket.read();
-    return manifest.takenMs > 0 ? null : 'nobody has taken the archive over';
+    return manifest.takenMs > 0 ? null : 'nobody has begun a branch';
   });
   world.violate('archive', complaint);
 }

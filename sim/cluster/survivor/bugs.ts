@@ -1,5 +1,7 @@
 import type { Bug } from '../bug.ts';
 
+const PROOF = 'cluster/archive/older/digest-proof.ts';
+
 /** Deliberate bugs in the examination of a survivor, by name. */
 export const SURVIVOR_BUGS: Readonly<Record<string, Bug>> = {
   'survivor: a late archive counts only if the catalog knows it': {
@@ -26,20 +28,28 @@ export const SURVIVOR_BUGS: Readonly<Record<string, Bug>> = {
   },
   'survivor: a sleeping log of the same length is the same': {
     story: 'survivor/one-database/same-length',
-    edits: [['cluster/archive/ahead.ts', 'own === null || own === end.digest', 'true']],
+    edits: [
+      [
+        'cluster/archive/ahead.ts',
+        'contains(ancestryOf(known), ancestryInArchive(archived))',
+        'known.index >= lastSpanOf(archived).end.index',
+      ],
+    ],
   },
   'survivor: a group that begins after the archive ends has a gap': {
     story: 'survivor/one-database/same-number-later',
-    edits: [['cluster/archive/ahead.ts', 'end.index < record.begins', 'false']],
+    edits: [
+      [PROOF, 'if (end.index < begins) return false;', 'if (end.index < begins) return true;'],
+    ],
   },
   'survivor: what the archive has after a seal changes nothing': {
     story: 'survivor/one-database/early-seal',
     seed: 2,
-    edits: [['cluster/archive/ahead.ts', "rest === 'ended' && blocks.length === 0", 'false']],
+    edits: [[PROOF, "rest !== 'ended' || blocks.length > 0", 'true']],
   },
   'survivor: a gap hides a set-back': {
     story: 'survivor/one-database/forgotten-writes',
-    edits: [['cluster/archive/backlogs.ts', 'onGapAfter(database, after);', '']],
+    edits: [[PROOF, "return rest !== 'gap';", 'return true;']],
   },
   'survivor: a late archive is foreign after an interruption': {
     story: 'src/replication/host/recover.test.ts',

@@ -1,11 +1,19 @@
 /**
  * Two pasts change one database, and nothing else, so no other difference gives them away. Whatever
- * the operator does next, the last rows of both must stay, or the cluster must report them.
+ * the operator does next, the last rows of both must stay, and the cluster must report those
+ * that it lacks.
  */
 
+import { ROOT } from '../../../src/cluster/archive/branches/records.ts';
 import type { Quorlite } from '../../../src/sdk/api/quorlite.ts';
 import type { AttachScene } from '../attach/scene.ts';
 import type { Machine } from '../machine.ts';
+import {
+  dataOfBranch,
+  expectBranchLoss,
+  expectChoice,
+  expectRowsInBranch,
+} from '../other-branches.ts';
 import { recover } from '../recover.ts';
 import { append, fileWith, idsIn, upload } from '../rows.ts';
 import { ARCHIVED_MS, setBackAfter } from './two-pasts.ts';
@@ -13,8 +21,8 @@ import { ARCHIVED_MS, setBackAfter } from './two-pasts.ts';
 /** What a past does to the database. With `forget`, the nodes lose its history. */
 type Step = 'write' | 'load' | 'drop' | 'forget';
 
-/** How the cluster meets its archive again. With `too late`, no history is left to compare. */
-type Meeting = 'recovery' | 'blind recovery' | 'running' | 'too late';
+/** How the cluster meets its archive again. */
+type Meeting = 'recovery' | 'blind recovery' | 'running';
 
 /** One course of the story. */
 export interface TwoPasts {
@@ -26,9 +34,6 @@ export interface TwoPasts {
 }
 
 const NAME = 'orders';
-
-/** A writer that was refused tries again within this time. */
-const COMPARED_MS = 90_000;
 
 export async function tellOneDatabase(scene: AttachScene, pasts: TwoPasts): Promise<void> {
   const { cluster, world, draw } = scene;
@@ -46,8 +51,7 @@ export async function tellOneDatabase(scene: AttachScene, pasts: TwoPasts): Prom
     await scene.pause(ARCHIVED_MS);
   }
   cluster.bucket.isDown = false;
-  if (pasts.meeting === 'too late') return await expectUncompared(scene, survivor);
-  if (pasts.meeting !== 'recovery') await expectReport(scene, survivor);
+  if (pasts.meeting !== 'recovery') await expectBranches(scene, survivor, { archived, own });
   await recover(cluster, survivor);
   await scene.insist(survivor, 'read both pasts', async ({ db }) => {
     const found = await Promise.all([NAME, `${NAME}-other-past`].map((name) => rowsIn(db, name)));
@@ -95,28 +99,20 @@ async function forgetHistory(scene: AttachScene): Promise<void> {
   }
 }
 
-/** The cluster must say that the archive has other data, and must leave that as it is. */
-async function expectReport({ cluster, world }: AttachScene, machine: Machine): Promise<void> {
-  const contentOf = async (): Promise<string> =>
-    JSON.stringify((await cluster.bucket.read()).manifest.databases);
-  const before = await contentOf();
-  const isTold = (): boolean =>
-    cluster.members.some(({ lines }) => lines.some((one) => /refuses writes|may lack/.test(one)));
-  const silence = (): string | null => (isTold() ? null : `${machine.id} is not told`);
-  world.violate('archive', await world.eventually(COMPARED_MS, silence));
-  if ((await contentOf()) !== before) world.violate('archive', 'the other past was uploaded');
-}
-
-/** The cluster must keep a loss that names the database. */
-async function expectUncompared(scene: AttachScene, machine: Machine): Promise<void> {
-  const isStored = (): boolean =>
-    scene
-      .partsOf(machine)
-      .agent.catalog.losses.some(
-        (one) => one.kind === 'archive-uncompared' && one.subject === NAME,
-      );
-  const silence = (): string | null => (isStored() ? null : 'the cluster has stored no loss');
-  scene.world.violate('archive', await scene.world.eventually(COMPARED_MS, silence));
+/** The cluster must report the root, leave it as it is, and keep its own past in a new branch. */
+async function expectBranches(
+  { cluster, world }: AttachScene,
+  machine: Machine,
+  { archived, own }: Readonly<Record<'archived' | 'own', string | null>>,
+): Promise<void> {
+  const { bucket } = cluster;
+  const before = await dataOfBranch(bucket, ROOT);
+  await expectBranchLoss(cluster, machine, { branch: ROOT, text: /writes to orders until/ });
+  await expectRowsInBranch(cluster, bucket.branch, { name: NAME, rows: own });
+  await expectRowsInBranch(cluster, ROOT, { name: NAME, rows: archived });
+  await expectChoice(cluster, [ROOT, bucket.branch]);
+  if ((await dataOfBranch(bucket, ROOT)) !== before)
+    world.violate('archive', 'the cluster has changed the branch of the other past');
 }
 
 async function rowsIn(db: Quorlite, name: string): Promise<string | null> {

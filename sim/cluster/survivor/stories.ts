@@ -50,7 +50,7 @@ const ONE_DATABASE: Readonly<Record<string, TwoPasts>> = {
   'forgotten-writes': {
     archive: ['write'],
     node: ['write', 'write', 'write', 'forget'],
-    meeting: 'too late',
+    meeting: 'running',
   },
   'early-seal': { archive: ['write', 'write', 'write'], node: ['load'], meeting: 'running' },
 };
