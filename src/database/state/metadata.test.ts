@@ -35,9 +35,9 @@ const EARLIER = [
 const RUNS = { earlier: EARLIER, id: 'c1c2c3c4c5c6c7c8' };
 
 /** The time, the settings, and no replies. */
-const FIXED = '7bf28b65a2010000' + '01' + '0000';
+const FIXED = '7bf28b65a2010000010000';
 const STORED_HEADER = '08ac02020303040506';
-const STORED_EARLIER = '02' + 'a1a2a3a4a5a6a7a807' + 'b1b2b3b4b5b6b7b8ac02';
+const STORED_EARLIER = '02a1a2a3a4a5a6a7a807b1b2b3b4b5b6b7b8ac02';
 const STORED_RUNS = `${STORED_EARLIER}08c1c2c3c4c5c6c7c8`;
 
 /** Later releases must read these bytes. Without runs, they are those of release 0.8. */
