@@ -102,7 +102,8 @@ export async function takeDatabases(parts: RecoveryParts, archive: ComparedArchi
     const name = catalog === 'archive' ? archivedName : (own?.name ?? archivedName);
     if (isMadeAnew(parts, parts.agent.named.get(name)?.record)) continue;
     if (own === undefined && choice?.source !== 'archive') continue;
-    await giveName(parts, name, records.get(own?.lineage ?? lineage));
+    // Another recovery has used the same new numbers as this one, for other databases.
+    await giveName(parts, name, own && records.get(own.lineage));
     if (choice?.source === 'archive') await takeArchived(parts, archive, { choice, own, name });
   }
 }
