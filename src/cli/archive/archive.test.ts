@@ -6,7 +6,8 @@ import { test } from 'node:test';
 
 import { appendStep, beginLog, folderWith, spanNamed } from '../../cluster/archive/log.suite.ts';
 import { openStore } from '../../cluster/archive/open-store.ts';
-import { list, verify } from './archive.ts';
+import { verify } from './archive.ts';
+import { list } from './list.ts';
 
 test('verify() and list() note an unfinished database or volume, and go on', async (t) => {
   const folder = fs.mkdtempSync(path.join(tmpdir(), 'quorlite-archive-'));

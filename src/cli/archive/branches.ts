@@ -16,7 +16,7 @@ import { timeText } from '../../database/history/moment.ts';
 const REASONS = {
   restore: 'a restore',
   recovery: 'a recovery',
-  divergence: 'writes that do not follow it',
+  divergence: 'a rollback or a copy of the data directories',
 };
 
 /** Returns the lines above the databases of a branch. The only branch needs none. */

@@ -53,7 +53,7 @@ export function addArchiveCommands(program: Command, onExit: (code: number) => v
       options: { json: jsonOption, archiveKey },
       summary: 'Print the databases of an archive, and the periods that it has of each.',
       notes: URL_NOTES,
-      run: async (options, url) => (await import('./archive.ts')).list(options, url),
+      run: async (options, url) => (await import('./list.ts')).list(options, url),
     },
     onExit,
   );
