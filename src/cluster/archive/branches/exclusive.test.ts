@@ -98,15 +98,15 @@ for (const [name, [own, other, expected]] of Object.entries(CASES))
     );
   });
 
-test('writesText() names five databases or volumes, and the last time of all', () => {
+test('writesText() names the last five databases or volumes, and the last time of all', () => {
   const writes = Array.from({ length: 7 }, (_, at) => ({
-    kind: at === 1 ? ('volume' as const) : ('database' as const),
+    kind: at === 5 ? ('volume' as const) : ('database' as const),
     name: `n${at}`,
     clockMs: 1000 * (at + 1),
   }));
   assert.equal(writesText(writes.slice(0, 1)), 'writes to n0 until 1970-01-01T00:00:01.000Z');
   assert.equal(
     writesText(writes),
-    'writes to n0, the volume n1, n2, n3, n4 and 2 more until 1970-01-01T00:00:07.000Z',
+    'writes to n6, the volume n5, n4, n3, n2 and 2 more until 1970-01-01T00:00:07.000Z',
   );
 });

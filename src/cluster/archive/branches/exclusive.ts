@@ -66,11 +66,15 @@ export function writesOnlyIn(
   return [...found.values()];
 }
 
-/** Summarizes a result of `writesOnlyIn` that is not empty. */
+/**
+ * Summarizes a result of `writesOnlyIn` that is not empty. The last writes come first, because a
+ * restore counts as a write to each database, and must not hide those that clients have written.
+ */
 export function writesText(writes: readonly ExclusiveWrites[]): string {
   const nameOf = ({ kind, name }: ExclusiveWrites): string =>
     kind === 'volume' ? `the volume ${name}` : name;
-  const names = writes.slice(0, NAMES_MAX).map(nameOf).join(', ');
+  const newestFirst = writes.toSorted((a, b) => b.clockMs - a.clockMs);
+  const names = newestFirst.slice(0, NAMES_MAX).map(nameOf).join(', ');
   const more = writes.length > NAMES_MAX ? ` and ${writes.length - NAMES_MAX} more` : '';
   const lastMs = writes.reduce((last, { clockMs }) => Math.max(last, clockMs), 0);
   return `writes to ${names}${more} until ${timeText(lastMs)}`;
