@@ -153,12 +153,13 @@ export class BranchUpkeep {
     const content = writes.length > 0 ? `has ${writesText(writes)}` : 'may have changes';
     const choice =
       this.#closingOf(branch) === null ? '. A restore must choose between the two' : '';
+    const lack = `The branch ${id} of the archive ${content} that this cluster lacks`;
     const url = urlOfBranch(this.#options.archive, id);
     const save = sh`quorlite restore FILE --db NAME --from ${url}`;
     return {
       kind: 'archive-branch',
       subject: id,
-      message: `The branch ${id} of the archive ${content} that this cluster lacks${choice}`,
+      message: `${lack}${choice}. A dismissal gives that branch up`,
       remedy: `Save what you need with: ${save}. Then dismiss this loss, which gives the branch up`,
     };
   }
