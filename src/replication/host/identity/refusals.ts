@@ -117,6 +117,7 @@ export function replacedError({ id, role }: Member, successor: Successor): Quorl
       `${rfc3339(atMs)}. ${writes}. To save them, run quorlite recover --separate ` +
       `on a copy of ${source}, serve the copy at other addresses, and run quorlite backup. ` +
       'To join the new cluster, keep this directory, and give the node a new one. ' +
+      'If that cluster was only a trial, stop it, and run quorlite recover --accept-loss. ' +
       'See quorlite help recovery.md',
   );
 }
