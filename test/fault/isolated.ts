@@ -56,6 +56,11 @@ export function isolatedTest(declared: IsolatedTest): void {
   }
 }
 
+/** Whether this process runs one scenario in its namespaces. It must then declare no other test. */
+export function isIsolated(): boolean {
+  return (process.env[INSIDE] ?? '') !== '';
+}
+
 /** Runs a program and returns its output. If it fails, throws with its error output. */
 export function run(program: string, ...args: readonly string[]): string {
   return execFileSync(program, args, { encoding: 'utf8', stdio: 'pipe' });

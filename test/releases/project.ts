@@ -90,14 +90,19 @@ export class Project implements AsyncDisposable {
    * repeat many times, and that take no input, start no process and leave nothing running.
    */
   async call(args: readonly string[]): Promise<Ended> {
+    const ended = await this.attempt(args);
+    assert.equal(ended.code, 0, `${args.join(' ')}\n${ended.stdout}${ended.stderr}`);
+    return ended;
+  }
+
+  /** Like `call`, but the command may fail. */
+  attempt(args: readonly string[]): Promise<Ended> {
     let shared = this.#shared.find((one) => one.hasEnvironment(this.env));
     if (shared === undefined) {
       shared = new SharedProcess(this.#main, this.directory, this.env);
       this.#shared.push(shared);
     }
-    const ended = await shared.run(args);
-    assert.equal(ended.code, 0, `${args.join(' ')}\n${ended.stdout}${ended.stderr}`);
-    return ended;
+    return shared.run(args);
   }
 
   /** Returns the end of each process's standard error. */

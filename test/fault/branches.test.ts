@@ -1,0 +1,36 @@
+// Tier: long
+// Guards data: set-backs, restores, drills and recoveries give one archive several pasts.
+
+import { after, test } from 'node:test';
+
+import { ArchiveDirectory } from './archive-directory.ts';
+import { BRANCH_SCENARIOS, FULL_STORAGE_SCENARIO } from './branch-scenarios.ts';
+import { BranchSite, type Stages } from './branch-site.ts';
+import { isIsolated, isolatedTest } from './isolated.ts';
+
+if (!isIsolated()) {
+  const directory = new ArchiveDirectory('large');
+  const site = await BranchSite.create(directory);
+  let stages: Promise<Stages> | null = null;
+  after(async () => {
+    await site[Symbol.asyncDispose]();
+    directory[Symbol.dispose]();
+  });
+  for (const { name, play } of BRANCH_SCENARIOS)
+    test(name, async () => {
+      stages ??= site.makeStages();
+      await play(site, await stages);
+    });
+}
+
+isolatedTest({
+  file: import.meta.filename,
+  name: FULL_STORAGE_SCENARIO.name,
+  own: 'mounts',
+  needs: 'mount -t tmpfs -o size=1m tmpfs /tmp',
+  scenario: async () => {
+    using directory = new ArchiveDirectory('small');
+    await using site = await BranchSite.create(directory);
+    await FULL_STORAGE_SCENARIO.play(site, await site.makeStages());
+  },
+});
