@@ -5,7 +5,8 @@ import { MemoryDisk } from '../../src/base/disk/memory-disk.ts';
 import { must } from '../../src/base/pure/assert.ts';
 import { messageOf } from '../../src/base/pure/errors.ts';
 import { folderOfBranch, urlOfBranch } from '../../src/cluster/archive/branches/folders.ts';
-import type { BranchId } from '../../src/cluster/archive/branches/records.ts';
+import { readBranches } from '../../src/cluster/archive/branches/read.ts';
+import { type BranchId, ROOT } from '../../src/cluster/archive/branches/records.ts';
 import { type Choice, chooseAll } from '../../src/cluster/archive/choose.ts';
 import type { Reader } from '../../src/cluster/archive/reader.ts';
 import { openArchive, rebuildFrom } from '../../src/cluster/archive/restore.ts';
@@ -23,6 +24,17 @@ const REPORTED_MS = 90_000;
 
 /** A working archive has a change within this time. */
 const UPLOADED_MS = 15_000;
+
+/** Only a set-back or a clone gives a cluster two pasts, and only those may cost it its branch. */
+export async function checkDivergences({ world, bucket }: Cluster): Promise<void> {
+  if (bucket.branch === ROOT || world.wentBack.size > 0 || world.plan.clones !== undefined) return;
+  const branches = await readBranches(bucket.access);
+  const reasons = branches.flatMap(({ manifest }) => manifest?.fork?.reason ?? []);
+  // A cluster also begins a branch if the store has lost its own, and has an earlier one.
+  const hasSuccessor = 'recoveries' in world.counts || 'clusters restored' in world.counts;
+  if (reasons.includes('divergence') && !(hasSuccessor && bucket.lost.size > 0))
+    world.violate('archive', 'a cluster with one past has left its branch');
+}
 
 /** Describes the data of a branch. Another writer may only add keys and a notice there. */
 export async function dataOfBranch(bucket: Bucket, branch: BranchId): Promise<string> {

@@ -10,6 +10,7 @@ import { CopyRecovery } from './consistent/recovered.ts';
 import { undoIntercepts } from './intercept.ts';
 import { type Branch, BranchTaker } from './losses/branches.ts';
 import { SurvivorCheck } from './losses/survivors.ts';
+import { checkDivergences } from './other-branches.ts';
 import { watchPhases } from './phases.ts';
 import type { Plan } from './plan.ts';
 import { releaseCombinedSignals } from './signals.ts';
@@ -75,7 +76,7 @@ async function tell(
   const taker = plan.losses ? new BranchTaker(cluster, states) : null;
   const copier = plan.recoveries ? new CopyTaker(cluster, states) : null;
   await world
-    .run(story.script(cluster, states))
+    .run(story.script(cluster, states).then(() => checkDivergences(cluster)))
     .catch((error: unknown) => onUnhandled(world, error));
   return { branches: taker?.branches ?? [], copies: copier?.copies ?? [] };
 }

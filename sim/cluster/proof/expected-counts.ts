@@ -75,7 +75,8 @@ export const EXPECTED_COUNTS: readonly ExpectedCounts[] = [
     stories: 'scrub,scrub/alone,scrub/lost,scrub/removal,scrub/stopped,scrub/leave',
     some: ['scrub: everything read', 'scrub: loss ended'],
   },
-  { stories: 'set-back/', some: ['set-backs ended'] },
+  { stories: 'set-back/', some: ['set-backs ended', 'other branches reported'] },
+  { stories: 'script/newer-archive', some: ['earlier branches judged'] },
   {
     stories: 'survival/decayed-blobs,survival/decayed-entries,survival/decayed-base',
     exactly: { 'alarms raised': 2 },

@@ -64,7 +64,6 @@ export const RECOVERY_BUGS: Readonly<Record<string, Bug>> = {
   },
   'recovery: a restore is taken back beyond the archive': {
     story: 'recovery/unarchived-restore',
-    seed: 3,
     edits: [
       [
         'node/recovery/compare.ts',
@@ -139,7 +138,10 @@ export const RECOVERY_BUGS: Readonly<Record<string, Bug>> = {
   },
   'recovery: a node that is only behind is asked about two pasts': {
     story: 'recovery/cases/one-past',
-    edits: [['node/recovery/pasts.ts', "if (passesEnd === true) return 'one';", '']],
+    edits: [
+      ['node/recovery/pasts.ts', 'last !== undefined && listsRun(last, end)', 'false'],
+      ['node/recovery/pasts.ts', "if (passesEnd === true) return 'one';", ''],
+    ],
   },
   'recovery: each drop that the archive lacks is asked about': {
     story: 'recovery/cases/one-past',

@@ -80,6 +80,7 @@ export const SET_BACK_BUGS: Readonly<Record<string, Bug>> = {
     edits: [
       [WATCH, ' && note.cluster === this.#cluster', ''],
       [WATCH, 'notes.ahead !== undefined', 'false'],
+      [WATCH, 'this.#parts.agent.catalog.archiveAhead !== null', 'false'],
     ],
   },
   'set-back: an archive that has lost its end counts as ahead': {

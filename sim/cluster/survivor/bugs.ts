@@ -15,7 +15,7 @@ export const SURVIVOR_BUGS: Readonly<Record<string, Bug>> = {
   },
   'survivor: a volume and a database with one number are the same': {
     story: 'survivor/two-pasts/same-numbers',
-    seed: 2,
+    seed: 3,
     edits: [['node/recovery/strangers.ts', 'settings.volume !== volume', 'false']],
   },
   'survivor: two databases with one number are the same': {
