@@ -16,7 +16,15 @@ import type { Reader } from '../reader.ts';
 import { borrowMissingBases } from './borrow.ts';
 import { branchIn, urlOfBranch } from './folders.ts';
 import { type Branch, isBegun, readBranches, readerOf } from './read.ts';
-import { closingOf, type Fork, lineOf, oldestFirst, openIn, writerOf } from './records.ts';
+import {
+  closingOf,
+  type Fork,
+  isExpired,
+  lineOf,
+  oldestFirst,
+  openIn,
+  writerOf,
+} from './records.ts';
 
 /** What a command wants of an archive. */
 export interface Wanted {
@@ -33,7 +41,7 @@ export type CommandFor = (url: string) => string;
 
 /** All branches of an archive, as of one reading. */
 export class Archive {
-  /** Oldest first. Without any log, it has only the root. */
+  /** Oldest first. It lacks those that are being deleted. Without any log, it has the root. */
   readonly branches: readonly Branch[];
   readonly access: Access;
   readonly #commandFor: CommandFor;
@@ -51,7 +59,7 @@ export class Archive {
     commandFor: CommandFor = (url) => sh`${url}`,
   ): Promise<Archive> {
     const all = await readBranches(access);
-    const begun = oldestFirst(all.filter(isBegun));
+    const begun = oldestFirst(all.filter((one) => isBegun(one) && !isExpired(all, one)));
     const branches = begun.length === 0 ? all.slice(0, 1) : begun;
     if (branches.every(({ manifest }) => manifest === null))
       readerOf(must(branches[0], () => 'An archive has no root'));

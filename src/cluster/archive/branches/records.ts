@@ -40,6 +40,8 @@ export interface Closing {
   readonly settledMs: number | null;
   /** Set if it is settled because a later branch has all its writes. */
   readonly isContained?: true;
+  /** Set before the first object of the branch is deleted. Readers then pass over the branch. */
+  readonly isExpired?: true;
 }
 
 /** What one branch says about the others. */
@@ -72,6 +74,11 @@ export function openIn<B extends BranchFacts>(all: readonly B[]): B[] {
 /** Whether a branch may be deleted once its retention has passed. */
 export function isSettled(all: readonly BranchFacts[], branch: BranchFacts): boolean {
   return (closingOf(all, branch)?.settledMs ?? null) !== null;
+}
+
+/** Whether a branch is being deleted, and so may lack any object. */
+export function isExpired(all: readonly BranchFacts[], branch: BranchFacts): boolean {
+  return closingOf(all, branch)?.isExpired === true;
 }
 
 /** Returns a branch and those that have served before it, newest first. */
@@ -136,9 +143,10 @@ function closingsOf(all: readonly BranchFacts[], id: BranchId): Closing[] {
   return all.flatMap(({ manifest }) => manifest?.closed?.[id] ?? []);
 }
 
-/** Prefers the closing that has settled the branch first, and then the first one. */
+/** Prefers a closing that has expired, then the one that has settled the branch first, then the first. */
 function strongestOf(closings: readonly Closing[]): Closing | null {
-  const rankOf = ({ settledMs }: Closing): number => settledMs ?? Number.MAX_SAFE_INTEGER;
+  const rankOf = (closing: Closing): number =>
+    closing.isExpired === true ? 0 : (closing.settledMs ?? Number.MAX_SAFE_INTEGER);
   const [first = null] = closings.toSorted((a, b) => rankOf(a) - rankOf(b) || a.atMs - b.atMs);
   return first;
 }

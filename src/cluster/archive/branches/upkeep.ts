@@ -61,6 +61,8 @@ export class BranchUpkeep {
   readonly #log: LogWriter;
   readonly #options: BranchUpkeepOptions;
   readonly #removed = new Set<BranchId>();
+  /** The closings that `turn` must add before their branches are deleted. */
+  #expired: Closings = {};
   #others: readonly Branch[];
   /** The branches and the losses on which `turn` has last acted. */
   #handled: { readonly others: readonly Branch[]; readonly losses: string } | null = null;
@@ -93,9 +95,12 @@ export class BranchUpkeep {
   async turn(append: (closed: Closings) => Promise<void>): Promise<void> {
     const others = this.#others;
     const handled = { others, losses: this.#reportedIds().join() };
-    if (others === this.#handled?.others && handled.losses === this.#handled.losses) return;
+    const expired = this.#expired;
+    const isHandled = others === this.#handled?.others && handled.losses === this.#handled.losses;
+    if (isHandled && Object.keys(expired).length === 0) return;
+    this.#expired = {};
     const dismissed = await this.#report(others.filter((one) => !isSettled(this.#all, one)));
-    const closed = { ...mergedClosings(this.#all, this.#options.id), ...dismissed };
+    const closed = { ...mergedClosings(this.#all, this.#options.id), ...expired, ...dismissed };
     if (!isDeepStrictEqual(closed, this.#log.manifest.closed ?? {})) await append(closed);
     this.#handled = handled;
   }
@@ -218,10 +223,13 @@ export class BranchUpkeep {
     for (const branch of this.#others) {
       const closing = this.#closingOf(branch);
       if (closing === null || this.isClosed || this.#removed.has(branch.id)) continue;
-      if (closing.settledMs !== null && isOld(closing.settledMs) && !all.some(mayBorrow)) {
+      const isDue = closing.settledMs !== null && isOld(closing.settledMs);
+      if (closing.isExpired === true) {
         await removeBranch(archive, branch);
         this.#removed.add(branch.id);
-      } else if (nowMs > closing.atMs + waitMs) await changeKeyOf(archive, branch);
+      } else if (isDue && !all.some(mayBorrow))
+        this.#expired = { ...this.#expired, [branch.id]: { ...closing, isExpired: true } };
+      else if (nowMs > closing.atMs + waitMs) await changeKeyOf(archive, branch);
     }
   }
 }
