@@ -108,7 +108,7 @@ export class Audit implements Workload {
     if (isLast && reader.damage === null && this.#health.isLossOverdue) this.#checkLag(groups);
   }
 
-  /** Whether an earlier branch is settled, and a whole retention has passed since it was the last. */
+  /** Whether an earlier branch is settled, and a retention has passed since it was the last. */
   async #mayBeDeleted(id: BranchId): Promise<boolean> {
     const { world, bucket } = this.#cluster;
     const { archiveRetentionMs: retentionMs = Infinity } = bucket.settings;
