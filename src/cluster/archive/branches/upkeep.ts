@@ -94,15 +94,20 @@ export class BranchUpkeep {
   /** Reports and settles branches. `append` adds a log object with new closings. */
   async turn(append: (closed: Closings) => Promise<void>): Promise<void> {
     const others = this.#others;
-    const handled = { others, losses: this.#reportedIds().join() };
+    const shown = this.#reportedIds();
     const expired = this.#expired;
-    const isHandled = others === this.#handled?.others && handled.losses === this.#handled.losses;
+    const isHandled =
+      others === this.#handled?.others && lossesKeyOf(shown) === this.#handled.losses;
     if (isHandled && Object.keys(expired).length === 0) return;
     this.#expired = {};
-    const dismissed = await this.#report(others.filter((one) => !isSettled(this.#all, one)));
+    const unsettled = others.filter((one) => !isSettled(this.#all, one));
+    const dismissed = await this.#report(unsettled);
     const closed = { ...mergedClosings(this.#all, this.#options.id), ...expired, ...dismissed };
     if (!isDeepStrictEqual(closed, this.#log.manifest.closed ?? {})) await append(closed);
-    this.#handled = handled;
+    // A new loss counts as seen, because it may be dismissed before the next turn.
+    const raised = unsettled.flatMap(({ id }) => (id in dismissed ? [] : id));
+    const seen = shown.includes(FURTHER_SUBJECT) ? shown : [...shown, ...raised];
+    this.#handled = { others, losses: lossesKeyOf(seen) };
   }
 
   get #own(): BranchFacts {
@@ -238,4 +243,8 @@ export class BranchUpkeep {
 function versionOf(branch: Branch): unknown {
   const read = isReadable(branch) && [branch.reader.store.keys.text, branch.manifest.number];
   return [branch.id, branch.newest, read];
+}
+
+function lossesKeyOf(ids: readonly string[]): string {
+  return [...new Set(ids)].sort().join();
 }
