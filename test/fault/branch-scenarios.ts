@@ -75,7 +75,10 @@ async function eraseTheProof(site: BranchSite, { first, second }: Stages): Promi
   await site.eventually(() => site.insert('shop', 11));
   const [root, own] = await branchesOf(site);
   await site.untilRestored('shop', '1,11', `--from=${own.url}`);
-  assert.deepEqual(await restoredByEachCommand(site, 'shop'), ['1,2,3', '1,11']);
+  const found: string[] = [];
+  for (const { command } of await offersFor(site, 'shop'))
+    found.push(await site.restoredBy(command));
+  assert.deepEqual(found, ['1,2,3', '1,11']);
   await checkListOfTwoPasts(site, own.id);
 
   await site.serve(`--archive-key=${NEW_KEY},${KEY}`, SHORT_RETENTION);
@@ -85,7 +88,7 @@ async function eraseTheProof(site: BranchSite, { first, second }: Stages): Promi
     [own, '1,11'],
   ] as const) {
     await site.untilRestored('shop', rows, `--from=${url}`, newKey);
-    await site.eventually(async () =>
+    await site.untilUploaded(async () =>
       assert.match(await site.restored('shop', `--from=${url}`), /the key is wrong/),
     );
   }
@@ -201,10 +204,11 @@ async function finishTheCopying(site: BranchSite, { first, third }: Stages): Pro
   await site.insert('main', 11);
   await site.untilRestored('main', '1,11');
   await site.copyObjects(third);
-  assert.deepEqual(await restoredByEachCommand(site, 'main'), ['1,2', '1,11']);
+  assert.deepEqual(await offeredPastsOfMain(site), ['1,2', '1,11']);
   await untilLosses(site, [/^The branch root .* A restore must choose/]);
-  await site.insert('main', 12);
+  // The dismissal may come before the writer's next turn.
   await site.ask('dismiss', 'archive-branch');
+  await site.insert('main', 12);
   await site.untilRestored('main', '1,11,12');
 }
 
@@ -218,7 +222,7 @@ async function drillOffSite(site: BranchSite, { second, third }: Stages): Promis
   }
   await site.loseDisk();
   await site.copyObjects(third);
-  assert.deepEqual(await restoredByEachCommand(site, 'main'), ['1,2', '1,11,12,13']);
+  assert.deepEqual(await offeredPastsOfMain(site), ['1,2', '1,11,12,13']);
 
   const refused = await (await site.startNode(`--restore-from=${site.storage.url}`)).ended();
   const [, url] = /--restore-from '(\S+branch=root)'/.exec(refused.stderr) ?? [];
@@ -236,13 +240,13 @@ async function drillForReal(site: BranchSite, { third }: Stages): Promise<void> 
   await site.setDiskBack(third);
   const stopped = await (await site.startNode()).ended();
   assert.equal(stopped.code, NO_MEMBER, stopped.stderr);
-  assert.match(stopped.stderr, /its cluster was replaced.* only a trial.* recover --accept-loss/);
   await recover(site, '--accept-loss');
   await site.insert('main', 3);
   await site.untilRestored('main', '1,2,3');
   await untilLosses(site, [/^The branch \w{12} .* writes to main\b/]);
   const [, drill] = await branchesOf(site);
   assert.equal(await site.restored('main', `--from=${drill.url}`), '1,2,11');
+  assert.match(stopped.stderr, /its cluster was replaced.* only a trial.* recover --accept-loss/);
 }
 
 async function recoverTwice(site: BranchSite, { third }: Stages): Promise<void> {
@@ -267,7 +271,7 @@ async function uploadAtOnce(site: BranchSite, { first, third }: Stages): Promise
   await site.serveRestored();
   await site.insert('main', 3);
   // A healthy archive is less than ten seconds behind.
-  await site.eventually(async () => assert.equal(await site.restored('main'), '1,2,3'), 10_000);
+  await site.untilUploaded(async () => assert.equal(await site.restored('main'), '1,2,3'), 10_000);
   assert.deepEqual(await site.problems(), []);
   await site.loseDisk();
   assert.equal(await site.restored('main', `--at=${first.time}`), '1');
@@ -302,14 +306,22 @@ async function recover(site: BranchSite, ...flags: string[]): Promise<void> {
   await site.serve();
 }
 
-/** Asserts that a restore refuses to choose. Returns the rows that each printed command gives. */
-async function restoredByEachCommand(site: BranchSite, name: string): Promise<string[]> {
+/** Asserts that a restore refuses to choose, and returns the commands that it prints. */
+async function offersFor(
+  site: BranchSite,
+  name: string,
+): Promise<{ command: string; url: string }[]> {
   const refusal = await site.restored(name);
   assert.match(refusal, /it has \d branches, which are different pasts/);
-  const found: string[] = [];
-  for (const [command] of refusal.matchAll(/quorlite restore .*? --from '\S+'/g))
-    found.push(await site.restoredBy(command));
-  return found;
+  const matches = refusal.matchAll(/quorlite restore .*? --from '(\S+)'/g);
+  return Array.from(matches, ([command, url]) => ({ command, url }));
+}
+
+async function offeredPastsOfMain(site: BranchSite): Promise<string[]> {
+  const pasts: string[] = [];
+  for (const { url } of await offersFor(site, 'main'))
+    pasts.push(await site.restored('main', `--from=${url}`));
+  return pasts;
 }
 
 async function branchesOf(site: BranchSite): Promise<ListedBranch[]> {

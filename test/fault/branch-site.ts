@@ -24,9 +24,10 @@ export const KEY: string = 'k'.repeat(32);
 export const ORDERS_BYTES = 1_000_000;
 
 const WAIT_MS = 30_000;
+const RETRY_MS = 200;
 
-/** Each command that reads a directory starts a thread, which lasts as long as its process. */
-const RETRY_MS = 300;
+/** A writer uploads once a second. A restore starts a thread, and so costs too much to poll. */
+const UPLOAD_MS = 1000;
 
 /** The content of a storage, by name. */
 export type Objects = ReadonlyMap<string, Uint8Array>;
@@ -118,7 +119,10 @@ export class BranchSite extends Project {
 
   /** Copies the objects of a stage to the storage, as a tool that deletes nothing would. */
   async copyObjects({ objects }: Stage): Promise<void> {
+    // A node that saw a part of the copy would report its branch again after a dismissal.
+    this.#node?.signal('SIGSTOP');
     for (const [name, bytes] of objects) await this.storage.put(name, bytes);
+    this.#node?.signal('SIGCONT');
   }
 
   /** Kills the node, and gives it the data directory of a stage. */
@@ -211,7 +215,12 @@ export class BranchSite extends Project {
   }
 
   async untilRestored(name: string, rows: string, ...flags: string[]): Promise<void> {
-    await this.eventually(async () => assert.equal(await this.restored(name, ...flags), rows));
+    await this.untilUploaded(async () => assert.equal(await this.restored(name, ...flags), rows));
+  }
+
+  /** Like `eventually`, for an `attempt` that reads the archive. */
+  async untilUploaded(attempt: () => Promise<void>, limitMs = WAIT_MS): Promise<void> {
+    await this.eventually(() => pause(UPLOAD_MS).then(attempt), limitMs);
   }
 
   /** Repeats `attempt` until it does not throw. A timeout reports the end of the node's log. */
