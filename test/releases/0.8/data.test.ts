@@ -79,7 +79,8 @@ test('an archive that a recovered cluster of release 0.8 has continued stays who
   const [site, { moments }] = await restore<KeptArchive>(stack, 'continued');
   const { main, shop } = moments[2];
   await sh(site.directory, 'cp -a archive kept');
-  site.start(commandLineOf(2, `--restore-from file://${site.path('kept')}`));
+  const copy = `file://${site.path('kept')}`;
+  site.start(commandLineOf(2, `--restore-from ${copy} --archive ${copy}`));
   startVoter(site, 1);
   await site.ready(1, 2);
   for (const n of [1, 2]) assert.deepEqual(await shopContentOf(site, n), { main, shop });
@@ -93,6 +94,20 @@ test('an archive that a recovered cluster of release 0.8 has continued stays who
     assert.equal(await archivedContent(site, 'main', moment.at), moment.main);
     assert.deepEqual(await describeExport(site, 'shop', ...flags), moment.shop);
   }
+  assert.deepEqual(globSync(site.path('archive/branch*')), []);
+
+  // The restored cluster has all of the copy, whose earlier times stay.
+  await site.eventually(async () => {
+    assert.equal(await site.json(2, 'GET /status?key=archive.isHealthy'), true);
+  });
+  assert.deepEqual(await describeExport(site, 'shop', '--from', copy), shop);
+  for (const { at, shop: then } of moments)
+    assert.deepEqual(await describeExport(site, 'shop', '--from', copy, '--at', at), then);
+  for (const n of [1, 2])
+    assert.doesNotMatch(
+      JSON.stringify(await site.json(n, 'GET /problems')),
+      /"(?:archive|restore)-/,
+    );
 });
 
 test('the chart and the Secret of release 0.8 start a pod, which serves its claim', async () => {
