@@ -7,11 +7,11 @@ import { test } from 'node:test';
 import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { must } from '../../src/base/pure/assert.ts';
 import { localCluster } from '../../src/cli/processes.ts';
+import { runAndListen } from '../../src/cli/run.suite.ts';
 import { chooseByName } from '../../src/cluster/archive/choose.ts';
 import { openStore } from '../../src/cluster/archive/open-store.ts';
 import { openArchive } from '../../src/cluster/archive/restore.ts';
 import { LATEST } from '../../src/database/history/moment.ts';
-import { until } from '../cluster/nodes.ts';
 import { poll } from '../cluster/poll.ts';
 import { runProgram } from '../cluster/program.ts';
 import { FaultCluster } from './cluster.ts';
@@ -45,7 +45,7 @@ test('a restore with a new secret stops the old nodes, but a trial does not', as
   assert.match(stale.stdout, /would be refused: its cluster was replaced/);
 });
 
-test('an idle node goes on that restarts just after a trial took its archive', async () => {
+test('an idle node goes on that restarts just after a trial has closed its branch', async () => {
   await using cluster = await FaultCluster.start(async (directory) => {
     mkdirSync(`${directory}/archive`);
     const url = `file://${directory}/archive`;
@@ -54,26 +54,33 @@ test('an idle node goes on that restarts just after a trial took its archive', a
     return specs.map((spec) => ({ ...spec, args }));
   }, 1);
   await archives(cluster, 0, 'first');
-  // A node that runs would answer the trial, and keep its archive.
+  // A node that runs would answer the trial, and open its branch again.
   cluster.signal(0, 'SIGSTOP');
   await cluster.restart(1);
   await archives(cluster, 1, 'trial');
   cluster.signal(0, 'SIGCONT');
   await cluster.node(0).stop(WAIT_MS);
-  cluster.lines.length = 0;
-  cluster.node(0).start();
-  const hasNoticed = (): true | null =>
-    /belongs to the cluster|was replaced/.test(cluster.output(0)) || null;
-  await until('the original to read the archive', hasNoticed, WAIT_MS);
+  await cluster.restart(0);
+  await archives(cluster, 0, 'second', '?branch=root');
   await insert(cluster, 0, 'after');
+  for (const at of [0, 1]) assert.ok(cluster.node(at).running, cluster.output(at));
+  const url = `file://${cluster.directory}/archive`;
+  const { stdout } = await runAndListen(['archive', 'list', url]);
+  assert.match(stdout, /^Branch root: open\.$[^]*^second$[^]*^Branch \w+: open\.$[^]*^trial$/m);
 });
 
-/** Waits until the cluster of a node has archived a new database. */
-async function archives(cluster: FaultCluster, at: number, name: string): Promise<void> {
+/** Waits until the cluster of a node has archived a new database. `query` chooses a branch. */
+async function archives(
+  cluster: FaultCluster,
+  at: number,
+  name: string,
+  query = '',
+): Promise<void> {
   await run('database', 'create', name, '--url', cluster.url(at));
   const reading = new AbortController();
-  const store = openStore(`file://${cluster.directory}/archive`, reading.signal);
-  const find = async () => chooseByName(await openArchive({ store, keys: [] }), name, LATEST);
+  const url = `file://${cluster.directory}/archive${query}`;
+  const access = { store: openStore(url, reading.signal), keys: [], url };
+  const find = async () => chooseByName(await openArchive(access), name, LATEST);
   // Both steps throw until the archive has the database.
   const look = () => find().catch(() => null);
   await poll(`the archive to have ${name}`, look, WAIT_MS).finally(() => reading.abort());

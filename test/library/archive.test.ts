@@ -7,19 +7,19 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { after, test } from 'node:test';
+import { isDeepStrictEqual } from 'node:util';
 
 /** Tests the archive in a directory: what it restores, and what it says about damage. */
 import { WatchedProblems } from '../../src/base/pure/problems/list.suite.ts';
-import { SYSTEM_CLOCK } from '../../src/base/system/system.ts';
-import { list, restore, verify } from '../../src/cli/archive/archive.ts';
+import { restore, verify } from '../../src/cli/archive/archive.ts';
+import { list } from '../../src/cli/archive/list.ts';
 import { chooseByName } from '../../src/cluster/archive/choose.ts';
 import { openStore } from '../../src/cluster/archive/open-store.ts';
 import { openArchive } from '../../src/cluster/archive/restore.ts';
-import { isOwnerAlive } from '../../src/cluster/archive/takeover-notice.ts';
 import { LATEST } from '../../src/database/history/moment.ts';
 import { open, type OpenOptions, type Quorlite } from '../../src/index.ts';
 import { until } from '../cluster/nodes.ts';
-import { poll } from '../cluster/poll.ts';
+import { poll, pollAnswer } from '../cluster/poll.ts';
 import { runProgram } from '../cluster/program.ts';
 
 const [KEY, NEW_KEY] = ['a'.repeat(32), 'b'.repeat(32)];
@@ -44,8 +44,9 @@ async function write(
 ): Promise<number> {
   const { index } = await db.database(name).execute(sql);
   const store = openStore(url(path ?? ''), new AbortController().signal);
+  const access = { store, keys, url: url(path ?? '') };
   const has = async (): Promise<boolean> => {
-    const { archived, span } = chooseByName(await openArchive({ store, keys }), name, LATEST);
+    const { archived, span } = chooseByName(await openArchive(access), name, LATEST);
     const isOwn = archived.key.endsWith(
       `-${(await db.databases.list()).find((one) => one.name === name)?.id}`,
     );
@@ -77,6 +78,19 @@ async function restored(path: string, { db = 'main', at = '', key = '' } = {}): 
     .prepare('SELECT a FROM t')
     .all()
     .map(({ a }) => a);
+}
+
+/** Waits until the branches of an archive have these rows, oldest first, and are all open. */
+async function untilPasts(path: string, ...expected: number[][]): Promise<void> {
+  const ask = async (): Promise<unknown[]> => {
+    const output = await run(() => list({ archiveKey: null, json: true }, url(path)));
+    const { branches = [] } = JSON.parse(output.slice(2)) as { branches?: { id: string }[] };
+    const pasts: unknown[] = [];
+    for (const { id } of branches) pasts.push(await restored(`${path}?branch=${id}`).catch(String));
+    return pasts;
+  };
+  await pollAnswer('the branches', { ask, fits: (pasts) => isDeepStrictEqual(pasts, expected) });
+  await assert.rejects(restored(path), /it has 2 branches, which are different pasts/);
 }
 
 test('an encrypted archive restores files and a cluster, and its key can change', async () => {
@@ -187,36 +201,43 @@ test('a missing, truncated or altered object never gives a wrong state', async (
   assert(names.length >= 5);
 });
 
-test('a second cluster cannot write to an archive, even if it was restored from it', async () => {
+test('a second cluster cannot write to an archive, and a restored one gets a branch', async () => {
   const [path, errors] = [await folder(), [] as string[]];
   const directory = await folder();
   await using db = await start({ archive: url(path) });
   await write(db, 'main', 'CREATE TABLE t AS SELECT 1 a', [path]);
   await (await start({ directory, restoreFrom: url(path) })).close();
   await write(db, 'main', 'INSERT INTO t VALUES (2)', [path]);
-  for (const [options, reason] of [
-    [{}, /belongs to the cluster.*--restore-from.*URL of its own/],
-    [{ directory }, /from which this one was restored, still writes/],
-  ] as const) {
-    await using other = await start({ archive: url(path), ...options }, errors);
-    await other.execute('CREATE TABLE u (b)');
-    assert.match(await until('an error', () => errors.pop() ?? null), reason);
+  {
+    await using stranger = await start({ archive: url(path) }, errors);
+    await stranger.execute('CREATE TABLE u (b)');
+    const error = await until('an error', () => errors.pop() ?? null);
+    assert.match(error, /belongs to the cluster.*--restore-from.*URL of its own/);
   }
   assert.deepEqual(await restored(path), [1, 2]);
+
+  const problems = new WatchedProblems();
+  await using other = await start({ directory, archive: url(path), logger: problems.logger });
+  await other.execute('INSERT INTO t VALUES (-1)');
+  await untilPasts(path, [1, 2], [1, -1]);
+  const loss = await until('the loss', () => problems.of('archive-branch') || null);
+  assert.match(loss, /^The branch root of the archive has writes to main /);
 });
 
-test('a restore leaves the archive to an idle owner, and says so', async () => {
-  const [path, problems] = [await folder(), new WatchedProblems()];
-  const options = { archive: url(path), restoreFrom: url(path) };
-  await using db = await start(options);
+test('an idle owner opens its branch again after a restore, and both say so', async () => {
+  const path = await folder();
+  const [ofOwner, ofTrial] = [new WatchedProblems(), new WatchedProblems()];
+  // With this retention, the writers check the archive every five seconds.
+  const options = { archive: url(path), restoreFrom: url(path), archiveRetentionMs: 40_000 };
+  await using db = await start({ ...options, logger: ofOwner.logger });
   await write(db, 'main', 'CREATE TABLE t AS SELECT 1 a', [path]);
-  await using trial = await start({ ...options, logger: problems.logger });
+  await using trial = await start({ ...options, logger: ofTrial.logger });
   await trial.execute('INSERT INTO t VALUES (-1)');
-  await until('the problem', () => problems.of('archive-in-use') || null);
-  const store = openStore(url(path), new AbortController().signal);
-  assert.equal(await isOwnerAlive({ store, keys: [] }, SYSTEM_CLOCK), true);
-  await write(db, 'main', 'INSERT INTO t VALUES (2)', [path]);
-  assert.deepEqual(await restored(path), [1, 2]);
+  for (const problems of [ofOwner, ofTrial])
+    await until('the loss', () => problems.of('archive-branch') || null);
+  await untilPasts(path, [1], [1, -1]);
+  await write(db, 'main', 'INSERT INTO t VALUES (2)', [`${path}?branch=root`]);
+  await untilPasts(path, [1, 2], [1, -1]);
 });
 
 test('a required restore refuses an empty archive, and works once it is there', async () => {
@@ -239,7 +260,7 @@ test('a required restore refuses an empty archive, and works once it is there', 
     await using db = await start(required);
     await db.execute('INSERT INTO t VALUES (2)');
   }
-  // The node has stopped before its takeover was due.
+  // The node has begun its branch, and uploaded the row, before it has stopped.
   assert.deepEqual(await restored(path), [1, 2]);
 });
 
@@ -262,15 +283,15 @@ test('a copy of a data directory cannot continue the archive of the original', a
   assert.deepEqual(await restored(own), [1, 4]);
 });
 
-test('a cluster goes on writing if a copy begins to use its archive', async () => {
+test('a cluster goes on in a branch if a copy begins to use its archive', async () => {
   const [path, directory, copy] = [await folder(), await folder(), await folder()];
   {
     await using db = await start({ directory, archive: url(path) });
     await write(db, 'main', 'CREATE TABLE t AS SELECT 1 a', [path]);
   }
   await cp(directory, copy, { recursive: true });
-  const errors: string[] = [];
-  await using db = await start({ directory, archive: url(path) }, errors);
+  const problems = new WatchedProblems();
+  await using db = await start({ directory, archive: url(path), logger: problems.logger });
   // This waits for the comparison, and changes nothing that the archive has.
   await db.databases.configure('main', {});
   {
@@ -278,9 +299,10 @@ test('a cluster goes on writing if a copy begins to use its archive', async () =
     await write(other, 'main', 'INSERT INTO t VALUES (2)', [path]);
   }
   await db.execute('INSERT INTO t VALUES (3)');
-  await until('an error', () => errors.find((one) => /directories are a copy/.test(one)) ?? null);
+  const loss = await until('the loss', () => problems.of('archive-branch') || null);
+  assert.match(loss, /^The branch root of the archive has writes to main /);
   await db.execute('INSERT INTO t VALUES (4)');
-  assert.deepEqual(await restored(path), [1, 2]);
+  await untilPasts(path, [1, 2], [1, 3, 4]);
 });
 
 test('entries that no node has kept leave a gap, which a restore names', async () => {

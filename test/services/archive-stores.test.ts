@@ -11,8 +11,10 @@ import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { after, test } from 'node:test';
 
+import { runAndListen } from '../../src/cli/run.suite.ts';
 import { listingOf } from '../../src/cluster/objects/s3.suite.ts';
 import { S3Error, type S3Request } from '../../src/cluster/objects/s3.ts';
+import { pollAnswer } from '../cluster/poll.ts';
 import { runProgram } from '../cluster/program.ts';
 import { ArchivedNode } from '../fault/archived-node.ts';
 import { CREDENTIALS, Seaweed } from './seaweed.ts';
@@ -75,6 +77,15 @@ function url(path: string): string {
   return `s3://plain/${path}?endpoint=http://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
 }
 
+/** Returns the rows that each branch of a node's archive restores. */
+async function pastsOf(node: ArchivedNode): Promise<string[]> {
+  const { stdout } = await runAndListen(['archive', 'list', node.archive, '--json']);
+  const { branches = [] } = JSON.parse(stdout) as { branches?: { url: string }[] };
+  const pasts: string[] = [];
+  for (const branch of branches) pasts.push(await node.restored('--from', branch.url));
+  return pasts;
+}
+
 for (const trait of ['unsorted', 'ignores', 'rejects'])
   test(`an archive works through restarts on a store of the kind "${trait}"`, async () => {
     await using node = new ArchivedNode(url(`${trait}/restarts`));
@@ -95,7 +106,7 @@ for (const trait of ['unsorted', 'ignores', 'rejects'])
   });
 
 for (const trait of ['obeys', 'ignores', 'rejects'])
-  test(`a copy of a node does no harm on a store that ${trait} conditions`, async () => {
+  test(`a copy of a node gets a branch of its own on a store that ${trait} conditions`, async () => {
     await using node = new ArchivedNode(url(`${trait}/copied`));
     await using copy = new ArchivedNode(node.archive);
     await node.start();
@@ -108,20 +119,16 @@ for (const trait of ['obeys', 'ignores', 'rejects'])
     await Promise.all([node, copy].map((one) => one.post('/db/execute', ['SELECT 1'])));
     for (let value = 2; value <= 4; value++)
       await Promise.all([node.insert(value), copy.insert(-value)]);
-    const stop = new AbortController();
-    const refusal = async (one: ArchivedNode): Promise<ArchivedNode> => {
-      await one.until(({ error }) => stop.signal.aborted || /are a copy/.test(error ?? ''));
-      return one;
-    };
-    const refusals = [node, copy].map(refusal);
-    const loser = await Promise.race(refusals);
-    stop.abort();
-    await Promise.all(refusals);
-    const winner = loser === node ? copy : node;
-    await winner.insert(5);
-    await winner.untilRestored(winner === node ? '1,2,3,4,5' : '1,-2,-3,-4,5');
-    await winner.until(({ isHealthy }) => isHealthy);
-    await loser.until(({ isHealthy }) => !isHealthy);
+    await Promise.all([node.insert(5), copy.insert(-5)]);
+    const fits = (pasts: readonly string[]): boolean =>
+      pasts.includes('1,2,3,4,5') && pasts.includes('1,-2,-3,-4,-5');
+    await pollAnswer('a branch of each node', { ask: () => pastsOf(node), fits }, 120_000);
+    assert.match(await node.restored(), /branches, which are different pasts/);
+    for (const one of [node, copy]) {
+      await one.until(({ isHealthy }) => isHealthy);
+      const ask = async (): Promise<string> => (await fetch(`${one.url}/problems`)).text();
+      await pollAnswer('the loss', { ask, fits: (text) => text.includes('archive-branch') });
+    }
     assert.equal((await runProgram(['archive', 'verify', node.archive])).code, 0);
     assert.deepEqual(overwritten, []);
   });

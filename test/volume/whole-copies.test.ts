@@ -109,7 +109,7 @@ test('the large files pass through an archive, a recovery and an automatic backu
   await until('the first blob', () => fs.existsSync(`${root}/archive/blob`) || null);
   await poll('the archive', async () => (await exported(machines, ...from)) === before || null);
   await machines.kill(0);
-  assert.match(await sh(root, 'cat archive/keys/*'), /^\{"format":2,/);
+  assert.match(await sh(root, 'cat archive/keys/*'), /^\{"format":3,/);
   assert.match(await quorlite(machines, 'restore', 'file', '--db', FOLDER, ...from), /^0: /);
   await checkDatabase('file');
   assert.match(await quorlite(machines, 'archive', 'verify', archive, ...key), /^0: /);

@@ -18,6 +18,7 @@ import {
   driverContainers,
   type GuideStory,
   healthy,
+  inDriverPod,
   loseDisks,
   openStory,
   readdress,
@@ -123,10 +124,24 @@ async function changeAddresses(story: GuideStory): Promise<void> {
   await readdress(story, MACHINES);
 }
 
-/** A second Kubernetes gets the same files. It has the data, and the first keeps the archive. */
+/** A second Kubernetes gets the same files and data. The first goes on, and gives that copy up. */
 async function copy(story: GuideStory): Promise<void> {
   await archived(story, 'before-copy');
   const before = await driverContainers(story.kube);
+  await runCopy(story);
+  // A branch that has grown since its report is reported again.
+  await eventually('the only open branch', async () => {
+    await story.guide.sh('quorlite dismiss archive-branch || true');
+    const list = await inDriverPod(story, `quorlite archive list file://${story.guide.archive}`);
+    return !list.includes('must choose a branch');
+  });
+  await archived(story, 'after-copy');
+  await healthy(story);
+  assert.deepEqual(await driverContainers(story.kube), before);
+}
+
+/** Runs the second Kubernetes until each cluster reports the branch of the other. */
+async function runCopy(story: GuideStory): Promise<void> {
   await using kube = await story.kube.openSecond();
   const opened = await openStory(kube, CHART_PAGES, story.image);
   const second = { ...opened, checks: [...story.checks] };
@@ -134,12 +149,10 @@ async function copy(story: GuideStory): Promise<void> {
     fs.cpSync(join(story.guide.folder, name), join(second.guide.folder, name), { recursive: true });
   await second.guide.run(INSTALL_AGAIN);
   await checkAndWrite(second);
-  await eventually('the problem', async () =>
-    (await second.guide.sh('quorlite status --json || true')).includes('archive-in-use'),
-  );
-  await archived(story, 'after-copy');
-  await healthy(story);
-  assert.deepEqual(await driverContainers(story.kube), before);
+  for (const { guide } of [second, story])
+    await eventually('the loss', async () =>
+      (await guide.sh('quorlite status --json || true')).includes('archive-branch'),
+    );
 }
 
 async function replaceMachines(story: GuideStory): Promise<void> {

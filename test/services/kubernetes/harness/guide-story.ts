@@ -109,14 +109,19 @@ export function healthy({ guide }: GuideStory, voters = 3): Promise<string> {
 }
 
 /** Waits until the archive has a new file, and so all earlier writes. */
-export async function archived({ kube, guide }: GuideStory, file: string): Promise<void> {
+export async function archived(story: GuideStory, file: string): Promise<void> {
+  const { kube, guide } = story;
   await guide.sh(`kubectl exec deploy/pocketbase -- sh -c 'echo text > /data/${file}'`);
-  const { metadata } = await driverPodOn(kube, 'm1');
   const read = `cd "$(mktemp -d)"
     quorlite volume export ${kube.namespace}/pocketbase copy --from file://${guide.archive}
     cat copy/${file}`;
-  const exec = ['-n', NAMESPACE, 'exec', metadata.name, '--', 'sh', '-ec', read];
-  await eventually('the archive', () => kube.kubectl(...exec).catch(() => null));
+  await eventually('the archive', () => inDriverPod(story, read).catch(() => null));
+}
+
+/** Runs a script in the driver's pod on m1, which has the archive and its key. */
+export async function inDriverPod({ kube }: GuideStory, script: string): Promise<string> {
+  const { metadata } = await driverPodOn(kube, 'm1');
+  return await kube.kubectl('-n', NAMESPACE, 'exec', metadata.name, '--', 'sh', '-ec', script);
 }
 
 /** Wipes the three machines while the control plane lives. No command follows. */
