@@ -164,20 +164,31 @@ async function gapsIn(
     if (contains(last, served)) return false;
     return !(await passesThroughDigest(reader, { key, archived }, served));
   };
+  // A recovery may take the branch of a successor, whose groups have other numbers.
+  const survivors = [...databases.values(), ...retired.values()].filter(
+    ({ jumps }) => reason === 'recovery' && jumps.length > 0,
+  );
+  const byName = Map.groupBy(survivors, ({ name }) => name);
+  const hasNamesakeGoneOn = async (key: string, archived: Archived): Promise<boolean> => {
+    const own = byName.get(archived.name)?.filter(({ id }) => inherited.has(id)) ?? [];
+    const newest = Math.max(...own.map(({ id }) => id));
+    return own.length > 0 && (await hasGoneOn(newest, key, archived));
+  };
   const cut: Record<string, number> = {};
   for (const group of openGroupsIn(manifest, writer)) {
     const key = keyOf(writer, group);
     const archived = must(manifest.databases[key], () => `The manifest lacks ${key}`);
+    const isUnknown = !databases.has(group) && !retired.has(group);
+    if (isUnknown && (await hasNamesakeGoneOn(key, archived))) cut[key] = manifest.timeMs;
     if (!isEarlier && !(await hasGoneOn(group, key, archived))) continue;
     const nextMs = reason === 'recovery' ? await nextWriteMsOf(sources, group, archived) : null;
     cut[key] = nextMs ?? manifest.timeMs;
   }
   const living = Object.values(manifest.databases).filter(({ endedMs }) => endedMs === null);
   const names = new Set(living.map(({ name }) => name));
-  const isAdded = ({ id, name, settings, jumps }: DatabaseRecord): boolean =>
+  const isAdded = ({ name, settings, jumps }: DatabaseRecord): boolean =>
     (reason === 'divergence' || jumps.length > 0) &&
     volumeOf({ settings }) === metadataVolumeOf(settings) &&
-    manifest.databases[keyOf(writer, id)] === undefined &&
     !names.has(name ?? '');
   return { cut, added: [...databases.values()].filter(isAdded).flatMap(({ name }) => name ?? []) };
 }

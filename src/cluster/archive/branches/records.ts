@@ -25,7 +25,7 @@ export interface Fork {
   readonly sinceMs: number;
   /** Since when the cluster may have served other states than the parent has, by their keys. */
   readonly cut: Readonly<Record<string, number>>;
-  /** The databases that the cluster had, and the parent had not heard of. */
+  /** The names that the cluster had, and the parent had dropped or never heard of. */
   readonly added: readonly string[];
 }
 
