@@ -19,7 +19,7 @@ import {
 import { PREDECESSORS_MAX } from '../../replication/journal/lineage.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
 import type { Holder } from '../history/timeline.ts';
-import type { Closings, Fork } from './branches/records.ts';
+import type { Closings, Fork } from './branches/stored.ts';
 
 /** The last of some entries. */
 export type End = Omit<Point, 'settings'>;

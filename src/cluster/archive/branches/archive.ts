@@ -66,7 +66,7 @@ export class Archive {
     return new Archive(access, branches, commandFor);
   }
 
-  /** The branch that the URL chooses, if it chooses one. @throws {QuorliteError} if it is missing */
+  /** The branch that the URL chooses, or null. @throws {QuorliteError} if it is missing */
   get chosen(): Branch | null {
     const wanted = branchIn(this.access.url);
     const branch = this.branches.find(({ id }) => id === wanted);
@@ -115,7 +115,8 @@ export class Archive {
     const other = this.branches.find((one) => writerOf(one) === closing.by);
     const sinceMs = Math.min(closing.atMs, other?.manifest?.fork?.sinceMs ?? Infinity);
     if (clockMs < sinceMs) return;
-    const text = `this past has a gap after ${timeText(sinceMs)}, when the cluster ${closing.by} served`;
+    const cause = `when the cluster ${closing.by} served`;
+    const text = `this past has a gap after ${timeText(sinceMs)}, ${cause}`;
     const offer = other === undefined ? '' : `. ${this.#offerOf(other)}`;
     throw new QuorliteError('not-kept', text + offer);
   }

@@ -10,42 +10,12 @@
 import type { ClusterId } from '../../../base/pure/ids.ts';
 import { PREDECESSORS_MAX } from '../../../replication/journal/lineage.ts';
 import type { Manifest } from '../manifest.ts';
+import type { BranchId, Closing, Closings } from './stored.ts';
 
-/** `ROOT`, or twelve hexadecimal digits. */
-export type BranchId = string;
+export type { BranchId, Closing, Closings, Fork } from './stored.ts';
 
 /** The branch of the first writer. Its objects lie directly in the archive's place. */
 export const ROOT: BranchId = 'root';
-
-/** Where a branch begins. */
-export interface Fork {
-  /** The branch that served until `sinceMs`, or null if that is lost. */
-  readonly parent: BranchId | null;
-  readonly reason: 'restore' | 'recovery' | 'divergence';
-  readonly sinceMs: number;
-  /** Since when the cluster may have served other states than the parent has, by their keys. */
-  readonly cut: Readonly<Record<string, number>>;
-  /** The names that the cluster had, and the parent had dropped or never heard of. */
-  readonly added: readonly string[];
-}
-
-/** Says that a branch is not the present one, unless it has a log object after `through`. */
-export interface Closing {
-  readonly through: number;
-  /** The writer of the closed branch, or null if the branch could not be read. */
-  readonly cluster: ClusterId | null;
-  readonly by: ClusterId;
-  readonly atMs: number;
-  /** Null while the branch may have writes that the operator has not given up. */
-  readonly settledMs: number | null;
-  /** Set if it is settled because a later branch has all its writes. */
-  readonly isContained?: true;
-  /** Set before the first object of the branch is deleted. Readers then pass over the branch. */
-  readonly isExpired?: true;
-}
-
-/** What one branch says about the others. */
-export type Closings = Readonly<Record<BranchId, Closing>>;
 
 /** A branch that has a log, or has had one. */
 export interface BranchFacts {
@@ -143,7 +113,7 @@ function closingsOf(all: readonly BranchFacts[], id: BranchId): Closing[] {
   return all.flatMap(({ manifest }) => manifest?.closed?.[id] ?? []);
 }
 
-/** Prefers a closing that has expired, then the one that has settled the branch first, then the first. */
+/** Prefers an expired closing, then the one that has settled the branch first, then the first. */
 function strongestOf(closings: readonly Closing[]): Closing | null {
   const rankOf = (closing: Closing): number =>
     closing.isExpired === true ? 0 : (closing.settledMs ?? Number.MAX_SAFE_INTEGER);
