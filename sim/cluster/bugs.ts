@@ -7,6 +7,7 @@ import { ATTACH_BUGS } from './attach/bugs.ts';
 import { BACKGROUND_BUGS } from './background/bugs.ts';
 import { BLOB_BUGS } from './blobs/bugs.ts';
 import { ROOM_BUGS } from './blobs/room-bugs.ts';
+import { BRANCH_BUGS } from './branches/bugs.ts';
 import type { Bug } from './bug.ts';
 import { CHECKPOINT_BUGS } from './checkpoints/bugs.ts';
 import { CLAIMS_BUGS } from './claims/bugs.ts';
@@ -54,6 +55,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   ...CONSISTENT_BUGS,
   ...SURVIVOR_BUGS,
   ...SET_BACK_BUGS,
+  ...BRANCH_BUGS,
   ...DAMAGED_ARCHIVE_BUGS,
   ...SPACE_BUGS,
   ...PROBLEM_BUGS,

@@ -25,6 +25,18 @@ export const EXPECTED_COUNTS: readonly ExpectedCounts[] = [
     some: ['progress checked after a restart', 'checked while a team is down'],
   },
   { stories: 'blobs/', some: ['blobs: damage', 'blobs: freed', 'volume undo done'] },
+  {
+    stories: 'branches/',
+    some: [
+      'branches: deletions interrupted',
+      'branches: dismissals of archive-branch',
+      'branches: no room for',
+      'branches: only the last branch left',
+      'branches: plain restores refused',
+      'branches: times with a gap',
+      'branches: times with a state',
+    ],
+  },
   { stories: 'checkpoints/', some: ['checkpoints: interrupted'] },
   { stories: 'claims/', some: ['Kubernetes replaced', 'deletions undone'] },
   {

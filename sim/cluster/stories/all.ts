@@ -4,6 +4,7 @@ import { ARCHIVE_STORIES } from '../archive/stories.ts';
 import { ATTACH_STORIES } from '../attach/stories.ts';
 import { BACKGROUND_STORIES } from '../background/story.ts';
 import { BLOB_STORIES } from '../blobs/stories.ts';
+import { BRANCH_STORIES } from '../branches/stories.ts';
 import { CHECKPOINT_STORIES } from '../checkpoints/stories.ts';
 import { CLAIMS_STORIES } from '../claims/stories.ts';
 import { CLONE_STORIES } from '../clones/story.ts';
@@ -52,6 +53,7 @@ export const STORIES: readonly Story[] = [
   ...CONSISTENT_STORIES,
   ...SURVIVOR_STORIES,
   ...SET_BACK_STORIES,
+  ...BRANCH_STORIES,
   ...ARCHIVE_STORIES,
   BROWSE_STORY,
   ...MANAGE_STORIES,

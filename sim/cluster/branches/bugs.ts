@@ -1,0 +1,105 @@
+import type { Bug } from '../bug.ts';
+
+const FOLDER = 'cluster/archive/branches';
+
+/** Deliberate bugs in runs and branches, by name. */
+export const BRANCH_BUGS: Readonly<Record<string, Bug>> = {
+  'branches: a set-back goes on in the same run': {
+    story: 'branches/erased-proof',
+    edits: [
+      [
+        'database/state/sequence.ts',
+        'digest === source.lastDigest ? undefined : source.drawId()',
+        'undefined',
+      ],
+    ],
+  },
+  'branches: an end that nothing shows any more counts as contained': {
+    story: 'branches/erased-proof',
+    edits: [
+      [
+        'cluster/archive/ahead.ts',
+        'if (record === undefined) return false;',
+        'if (record === undefined) return true;',
+      ],
+    ],
+  },
+  'branches: a database without a base comes from any past': {
+    story: 'branches/no-room',
+    edits: [
+      [
+        `${FOLDER}/borrow.ts`,
+        'sharedAncestry(inherited, ancestryInArchive(archived))',
+        'ancestryInArchive(archived)',
+      ],
+    ],
+  },
+  'branches: a database without a base comes only from the parent': {
+    story: 'branches/no-room',
+    edits: [
+      [
+        `${FOLDER}/borrow.ts`,
+        'branch.reader !== reader',
+        'branch.id === reader.manifest.fork?.parent',
+      ],
+    ],
+  },
+  'branches: a closed branch stays closed although it goes on': {
+    story: 'branches/unfinished-copy',
+    edits: [[`${FOLDER}/records.ts`, 'through >= newest &&', '']],
+  },
+  'branches: of several open branches, a restore takes the newest': {
+    story: 'branches/clone',
+    edits: [[`${FOLDER}/archive.ts`, 'open.length === 1 ? open[0] : undefined', 'open.at(-1)']],
+  },
+  'branches: a writer closes the branch that it leaves': {
+    story: 'branches/erased-proof',
+    edits: [
+      [
+        `${FOLDER}/fork.ts`,
+        "reason === 'divergence' ? {} : await closingsBy(forking, taken, states)",
+        'await closingsBy(forking, taken ?? { branch: parent, through: parent.newest }, states)',
+      ],
+    ],
+  },
+  'branches: a closed branch expires although only it has some writes': {
+    story: 'branches/repeated-time',
+    edits: [
+      [
+        `${FOLDER}/upkeep.ts`,
+        'closing.settledMs !== null && isOld(closing.settledMs)',
+        'isOld(closing.atMs)',
+      ],
+    ],
+  },
+  'branches: a recovery takes its own new database for one of the archive': {
+    story: 'branches/two-survivors',
+    edits: [
+      [
+        'node/recovery/databases.ts',
+        'own && records.get(own.lineage)',
+        'records.get(own?.lineage ?? lineage)',
+      ],
+    ],
+  },
+  'branches: a reader lists a branch that is being deleted': {
+    story: 'branches/deletion',
+    edits: [[`${FOLDER}/archive.ts`, ' && !isExpired(all, one)', '']],
+  },
+  "branches: a recovered node's own past leaves no gap in a successor's branch": {
+    story: 'branches/prefer-old-node',
+    edits: [
+      [`${FOLDER}/fork.ts`, 'isUnknown && (await hasNamesakeGoneOn(key, archived))', 'false'],
+    ],
+  },
+  'branches: a time gives the last state before a drop of another past': {
+    story: 'branches/undone-drop',
+    edits: [
+      [
+        `${FOLDER}/fork.ts`,
+        'new Set(living.map(',
+        'new Set(Object.values(manifest.databases).map(',
+      ],
+    ],
+  },
+};

@@ -1,0 +1,234 @@
+/** Short sequences of mishaps. The model judges each step, so a script only adds its outcome. */
+
+import { must } from '../../../src/base/pure/assert.ts';
+import { PADDED, VOLUME } from './contents.ts';
+import {
+  loseAndRestore,
+  recover,
+  setBack,
+  startClone,
+  startDrill,
+  takeDisksOf,
+  UPLOADED_MS,
+} from './mishaps.ts';
+import { type Mark, textOf } from './model.ts';
+import type { BranchScene } from './scene.ts';
+
+const ALL = ['main', PADDED, VOLUME];
+
+/** The disks go back unseen, and the operator erases the only log that could show that. */
+export async function eraseTheProof(scene: BranchScene): Promise<void> {
+  await archive(scene, ['stock']);
+  const image = scene.production.takeImage();
+  await archive(scene, ['stock', 'stock']);
+  scene.storage.fault = 'down';
+  await setBack(scene, image);
+  await scene.write(['stock', 'stock', 'stock']);
+  await scene.replaceByFork('stock');
+  await expectServing(scene);
+  await expectRefusal(scene);
+  await scene.dismissAll();
+}
+
+/** Writes arrive during an outage, and a survivor is recovered with them. */
+export async function recoverInOutage(scene: BranchScene): Promise<void> {
+  await archive(scene, ALL);
+  scene.storage.fault = 'down';
+  for (const name of [...ALL, 'stock']) await scene.write([name]);
+  await recover(scene, 'nothing', 'nothing');
+  await scene.write(ALL);
+  await expectServing(scene);
+}
+
+/**
+ * The operator prefers the past of a set-back node to that of its own cluster, or of a restored
+ * one. No time may give the rejected past instead.
+ */
+export async function preferTheNode(scene: BranchScene, rival: 'own' | 'restored'): Promise<void> {
+  await archive(scene, ALL);
+  const image = scene.production.takeImage();
+  if (rival === 'restored') await loseAndRestore(scene);
+  await archive(scene, ALL);
+  scene.storage.fault = 'down';
+  await setBack(scene, image);
+  await scene.write(ALL);
+  await scene.write(ALL);
+  scene.production.crash('power');
+  scene.storage.fault = null;
+  await recover(scene, 'nothing', 'node');
+  await expectServing(scene);
+}
+
+/** A set-back cluster writes a database that the archive knows as dropped. */
+export async function outliveTheDrop(scene: BranchScene): Promise<void> {
+  await archive(scene, ['stock']);
+  const image = scene.production.takeImage();
+  await scene.drop('stock', false);
+  await archive(scene, []);
+  scene.storage.fault = 'down';
+  await setBack(scene, image);
+  await scene.write(['stock', 'main']);
+  await scene.write(['stock']);
+  await expectServing(scene);
+}
+
+/** A restore takes a mistake back, and its cluster is lost before one base has arrived. */
+export async function restoreWithoutRoom(scene: BranchScene): Promise<void> {
+  const at = await archive(scene, [...ALL, VOLUME]);
+  await archive(scene, ALL);
+  scene.storage.fault = scene.draw.pick(['large bases', 'large bases', 'bases'] as const);
+  await loseAndRestore(scene, { at });
+  for (let round = 0; round < 2; round++) {
+    await scene.write(['main']);
+    await scene.world.sleep(UPLOADED_MS);
+    await loseAndRestore(scene);
+  }
+  const found = scene.production.past.states.get(PADDED);
+  if (found?.join() !== at.served[0].get(PADDED)?.join())
+    scene.world.violate(
+      'restored',
+      `${PADDED} has [${found?.join()}], and not its state at the fork`,
+    );
+  await expectServing(scene);
+}
+
+/** `--restore-at` stays in the configuration, and takes the next cluster back again. */
+export async function repeatTheTime(scene: BranchScene): Promise<void> {
+  const at = await archive(scene, ALL);
+  await archive(scene, ['main']);
+  await loseAndRestore(scene, { at });
+  await archive(scene, ALL);
+  await loseAndRestore(scene, { at });
+  await expectServing(scene);
+  await scene.expire();
+  await expectServing(scene);
+  await scene.dismissAll();
+  await scene.expire();
+}
+
+/** A cluster is restored from an unfinished copy of the archive, and the copying then ends. */
+export async function finishTheCopy(scene: BranchScene): Promise<void> {
+  const { storage, world } = scene;
+  await archive(scene, ALL);
+  const copied = storage.paths;
+  await scene.write(['main', PADDED]);
+  await world.sleep(UPLOADED_MS);
+  scene.production.crash('power');
+  const finish = await storage.withhold(copied);
+  await loseAndRestore(scene);
+  await archive(scene, ALL);
+  scene.model.onMishap();
+  await finish();
+  await expectServing(scene);
+  await expectRefusal(scene);
+}
+
+/** A drill or a clone gets the real archive. Production goes on, and dismisses the other past. */
+export async function writeBeside(scene: BranchScene, kind: 'drill' | 'clone'): Promise<void> {
+  await archive(scene, ALL);
+  const side = await (kind === 'drill' ? startDrill : startClone)(scene);
+  await scene.write(ALL, side);
+  await archive(scene, ALL);
+  await expectRefusal(scene);
+  await scene.dismissAll();
+  await scene.expire();
+}
+
+/** Production restarts during a drill, and stops. A recovery keeps its data and its URL. */
+export async function restartInDrill(scene: BranchScene): Promise<void> {
+  const { production, world } = scene;
+  await archive(scene, ALL);
+  production.crash('kill');
+  const drill = await startDrill(scene);
+  await scene.write(['main'], drill);
+  await world.sleep(UPLOADED_MS);
+  await production.start();
+  if (await scene.settle()) world.violate('identity', 'a replaced cluster goes on');
+  scene.endSide();
+  await recover(scene, 'accept loss', 'nothing');
+  await archive(scene, ALL);
+  await loseAndRestore(scene);
+  await expectServing(scene);
+}
+
+/** A recovered node is lost too. A second survivor must get what the first has archived. */
+export async function turnToSecondSurvivor(scene: BranchScene): Promise<void> {
+  await archive(scene, ALL);
+  const image = scene.production.takeImage();
+  await recover(scene, 'nothing', 'nothing');
+  await archive(scene, ALL);
+  const archived = textOf(scene.production.past.states);
+  takeDisksOf(scene, { ...image, disks: image.disks.slice(1) });
+  await recover(scene, 'nothing', 'archive');
+  const found = textOf(scene.production.past.states);
+  if (found !== archived) scene.world.violate('restored', `it has ${found}, and not ${archived}`);
+  await expectServing(scene);
+}
+
+/**
+ * A second survivor has writes of its own. The database that keeps them gets the same number as
+ * one that the first survivor has made.
+ */
+export async function recoverTwoSurvivors(scene: BranchScene): Promise<void> {
+  await archive(scene, ['main']);
+  const image = scene.production.takeImage();
+  await recover(scene, 'nothing', 'nothing');
+  await archive(scene, ['stock', 'main']);
+  scene.storage.fault = 'down';
+  await setBack(scene, image);
+  await scene.write(['main']);
+  scene.production.crash('power');
+  scene.storage.fault = null;
+  await recover(scene, 'nothing', 'archive');
+  await expectServing(scene);
+}
+
+/** Plain restores and recoveries follow each other quickly, with a change of the key. */
+export async function restoreInTurn(scene: BranchScene): Promise<void> {
+  await archive(scene, [...ALL, VOLUME]);
+  for (const step of scene.draw.shuffle(['restore', 'restore', 'recover'])) {
+    await (step === 'restore' ? loseAndRestore(scene) : recover(scene, 'nothing', 'nothing'));
+    await scene.write(ALL);
+    await scene.settle(UPLOADED_MS);
+  }
+  await scene.changeKey();
+  await expectServing(scene);
+  await scene.expire();
+}
+
+/** The storage fails during the deletion of a branch, which no reader may take for damage. */
+export async function interruptDeletion(scene: BranchScene): Promise<void> {
+  const { storage, world } = scene;
+  await archive(scene, ALL);
+  await loseAndRestore(scene);
+  await archive(scene, ALL);
+  const bases = new Set(storage.paths.values().filter((path) => path.includes('base/')));
+  await loseAndRestore(scene);
+  await archive(scene, []);
+  const endMs = world.now + 2 * Number(world.plan.retentionMs);
+  while (bases.isSubsetOf(storage.paths) && world.now < endMs) await world.sleep(20);
+  storage.fault = 'down';
+  if (!bases.isSubsetOf(storage.paths)) world.count('branches: deletions interrupted');
+  await scene.survey();
+  await scene.restart();
+  await expectServing(scene);
+  await scene.expire();
+}
+
+/** Writes, and returns a time at which the archive has that. */
+async function archive(scene: BranchScene, names: readonly string[]): Promise<Mark> {
+  await scene.write(names);
+  if (!(await scene.settle())) throw new Error(`Production has halted: ${scene.production.halt}`);
+  return must(scene.model.marks.at(-1), () => 'No time is marked');
+}
+
+/** Production must catch up and report what it lacks, and each time must be right. */
+async function expectServing(scene: BranchScene): Promise<void> {
+  await archive(scene, []);
+  await scene.judgeTimes(Infinity);
+}
+
+async function expectRefusal(scene: BranchScene): Promise<void> {
+  const { present } = await scene.survey();
+  if (present !== null) scene.world.violate('restored', `of two pasts, a restore takes ${present}`);
+}

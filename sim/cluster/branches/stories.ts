@@ -1,0 +1,73 @@
+/** The stories in which one archive gets several pasts. `model.ts` states their promise. */
+
+import { drawQuiet } from '../draw-plan.ts';
+import type { Plan } from '../plan.ts';
+import { type PlanChanges, type Story, variant } from '../story.ts';
+import { tellAtRandom } from './random.ts';
+import { BranchScene } from './scene.ts';
+import {
+  eraseTheProof,
+  finishTheCopy,
+  interruptDeletion,
+  outliveTheDrop,
+  preferTheNode,
+  recoverInOutage,
+  recoverTwoSurvivors,
+  repeatTheTime,
+  restartInDrill,
+  restoreInTurn,
+  restoreWithoutRoom,
+  turnToSecondSurvivor,
+  writeBeside,
+} from './scripts.ts';
+
+/** The scene makes the machines, because several clusters use the same groups at the same time. */
+const PLAN: Partial<Plan> = {
+  roles: [],
+  clones: [],
+  hasArchive: true,
+  retentionMs: 3_600_000,
+  isScripted: true,
+  skipsViews: true,
+  scrub: { scrubBytesPerSecond: 0, scrubPauseMs: 60_000 },
+  losses: 0,
+  recoveries: 0,
+};
+
+const EXPIRING: Partial<Plan> = { retentionMs: 30_000 };
+
+const ANY_RETENTION: PlanChanges = (draw) => draw.pick([{}, EXPIRING, EXPIRING]);
+
+/** The random stories, and the scripted ones. */
+export const BRANCH_STORIES: readonly Story[] = [
+  { ...storyOf('random', { size: 1, tell: tellAtRandom }, ANY_RETENTION), weight: 9 },
+  storyOf('three-nodes', { size: 3, tell: tellAtRandom }, ANY_RETENTION),
+  storyOf('erased-proof', { size: 1, tell: eraseTheProof }),
+  storyOf('outage', { size: 1, tell: recoverInOutage }),
+  storyOf('prefer-node', { size: 1, tell: (scene) => preferTheNode(scene, 'own') }),
+  storyOf('prefer-old-node', { size: 1, tell: (scene) => preferTheNode(scene, 'restored') }),
+  storyOf('undone-drop', { size: 1, tell: outliveTheDrop }),
+  storyOf('no-room', { size: 1, tell: restoreWithoutRoom }),
+  storyOf('repeated-time', { size: 1, tell: repeatTheTime }, EXPIRING),
+  storyOf('unfinished-copy', { size: 1, tell: finishTheCopy }),
+  storyOf('drill', { size: 1, tell: (scene) => writeBeside(scene, 'drill') }, EXPIRING),
+  storyOf('clone', { size: 1, tell: (scene) => writeBeside(scene, 'clone') }, EXPIRING),
+  storyOf('restart-in-drill', { size: 1, tell: restartInDrill }),
+  storyOf('second-survivor', { size: 3, tell: turnToSecondSurvivor }),
+  storyOf('two-survivors', { size: 1, tell: recoverTwoSurvivors }),
+  storyOf('deletion', { size: 1, tell: interruptDeletion }, EXPIRING),
+  storyOf('in-turn', { size: 1, tell: restoreInTurn }, EXPIRING),
+];
+
+function storyOf(
+  name: string,
+  { size, tell }: { readonly size: number; readonly tell: (scene: BranchScene) => Promise<void> },
+  ...changes: readonly PlanChanges[]
+): Story {
+  const script: Story['script'] = async (cluster) => {
+    const scene = new BranchScene(cluster, size);
+    await scene.production.start();
+    await tell(scene);
+  };
+  return variant({ plan: drawQuiet, script }, `branches/${name}`, PLAN, ...changes);
+}
