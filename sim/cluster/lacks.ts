@@ -57,7 +57,7 @@ function firstMissing(states: States, { key, spans, begins }: Keyed): Seen | und
 function takenOver(manifest: Manifest): Manifest {
   const rows = Object.entries(manifest.databases).map(([key, row]) => {
     const isCut = row.ending === null && row.endedMs !== null;
-    return [key, isCut ? { ...row, ending: 'cut' } : row] as const;
+    return [key, isCut ? { ...row, ending: 'cut' as const } : row] as const;
   });
   return { ...manifest, databases: Object.fromEntries(rows) };
 }

@@ -106,7 +106,7 @@ for (const trait of ['unsorted', 'ignores', 'rejects'])
   });
 
 for (const trait of ['obeys', 'ignores', 'rejects'])
-  test(`a copy of a node gets a branch of its own on a store that ${trait} conditions`, async () => {
+  test(`a copy of a node gets its own branch on a store that ${trait} conditions`, async () => {
     await using node = new ArchivedNode(url(`${trait}/copied`));
     await using copy = new ArchivedNode(node.archive);
     await node.start();

@@ -16,7 +16,7 @@ import { planWithArchive } from '../../node/recovery/archive-plan.ts';
 import type { Planned, Planner } from '../../node/recovery/plan.ts';
 import type { RecoverOptions } from './options.ts';
 
-/** `writtenMs` is when the archive was last written. `successor` has replaced the node's cluster. */
+/** `writtenMs` is the archive's last write. `successor` has replaced the node's cluster. */
 export type ArchiveCheck =
   | { readonly kind: 'none' }
   | {

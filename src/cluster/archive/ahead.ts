@@ -1,4 +1,4 @@
-/** Finds out whether a branch of the archive has something that a cluster lacks, and the reverse. */
+/** Finds out whether a branch has something that a cluster lacks, and the reverse. */
 
 import { must } from '../../base/pure/assert.ts';
 import type { ClusterId, GroupId } from '../../base/pure/ids.ts';

@@ -2,8 +2,8 @@
  * Stops a node whose branch a restored or recovered cluster has closed. That cluster may have new
  * addresses and a new secret, so the archive is the only place where the two meet.
  *
- * A cluster that ran at that time was not lost, and the other one is a trial. It goes on, and clears
- * the note `writer` until it has opened its branch again. Without that note, no node yields.
+ * A cluster that ran at that time was not lost, and the other one is a trial. It goes on, and
+ * clears the note `writer` until it has opened its branch again. Without that note, no node yields.
  */
 
 import { isOperational } from '../../base/system/failures.ts';

@@ -6,9 +6,11 @@ import type { OpenDatabaseOptions } from '../../database/open.ts';
 import { CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
 import type { MainFile } from '../../sqlite/pages/main-file.ts';
 import type { PinGate } from './pin-gate.ts';
+import type { RunSources } from './run-sources.ts';
 
 /** What an open database needs of its node. The callbacks may be replaced at any time. */
 interface HookedNode {
+  readonly runSources: RunSources;
   readonly history: HistoryStore;
   readonly formerChanges: FormerChanges;
   readonly pinGate: PinGate;
@@ -25,6 +27,7 @@ export function hooksOf(
   directory: string,
 ): Partial<OpenDatabaseOptions> {
   return {
+    runSource: group === CLUSTER_GROUP ? undefined : node.runSources.of(group),
     makeRecorder: (main: MainFile) =>
       group === CLUSTER_GROUP ? null : new Recorder(node.history, group, main),
     admitChange: (change) => node.pinGate.admitChange(group, change),

@@ -54,8 +54,8 @@ import { storedDataOf } from './node-logs.ts';
 import { type NodeOptions, REPLACE_AFTER_MS } from './node-options.ts';
 import { databaseStatus } from './node-status.ts';
 import { OPEN_GATE, type PinGate } from './pin-gate.ts';
-import { RunSources } from './run-sources.ts';
 import { WholeCopies } from './whole-copies.ts';
+import { RunSources } from './run-sources.ts';
 
 /** Events that a node reports to its owner. */
 export interface DatabaseNodeEvents {
@@ -71,6 +71,7 @@ export class DatabaseNode {
   readonly uploads: UploadParts;
   readonly wholeCopies: WholeCopies;
   readonly thresholds: typeof THREADED_SQL;
+  readonly runSources: RunSources = new RunSources(this);
   readonly history: HistoryStore;
   readonly blobs: NodeBlobs;
   readonly rules: DatabaseRules;
@@ -164,7 +165,6 @@ export class DatabaseNode {
     const late: { node: DatabaseNode | null } = { node: null };
     const opened = (): DatabaseNode => must(late.node, () => 'The node is not open yet');
     const leastFormat = (): number => opened().host.leastFormat;
-    const runSources = new RunSources(sql, leastFormat);
     const common = { logger, writeTimeoutMs, sql, sqlite, pool, clock, leastFormat };
     const node = await openHost({
       bookkeepingBytesMax: memoryShare('bookkeeping'),
@@ -189,19 +189,15 @@ export class DatabaseNode {
         const room = opened().#room.checksOf(group);
         const rules = opened().rules.of(group);
         const given = { ...place, ...common, ...past, ...room, limits, rules, refusalOfBlobs };
-        const isInternal = group === CLUSTER_GROUP;
-        const runSource = isInternal ? undefined : runSources.of(group);
-        const machine = await openDatabase({ ...given, isInternal, runSource });
+        const machine = await openDatabase({ ...given, isInternal: group === CLUSTER_GROUP });
         machines.set(group, machine);
         return machine;
       },
       storedData: storedDataOf(() => opened().opened, machines),
       entryBlobs: () => opened().blobs,
       stateGuard: () => opened().pinGate,
-      beforeRemoval: (group, directory, hasMoved) => {
-        runSources.forget(group);
-        return hasMoved ? opened().discardPast(group) : opened().#retire(group, directory);
-      },
+      beforeRemoval: (group, directory, hasMoved) =>
+        hasMoved ? opened().discardPast(group) : opened().#retire(group, directory),
       events: {
         onEntered: (group) => events.onEntered(opened().#assemble(group)),
         onAwake: (group) => {
@@ -448,6 +444,7 @@ export class DatabaseNode {
     this.#held.delete(group);
     this.#limits.delete(group);
     this.rules.delete(group);
+    this.runSources.forget(group);
     this.#inherited.delete(group);
   }
 

@@ -3,16 +3,21 @@ import { drawDigits, type SqlPort } from '../../database/open.ts';
 import { RUN_ID_BYTES, RUNS_FORMAT } from '../../database/state/entry.ts';
 import type { RunSource } from '../../database/state/sequence.ts';
 
+/** What a `RunSource` asks of its node when it makes an entry. */
+interface RunningNode {
+  readonly thresholds: SqlPort;
+  readonly host: { readonly leastFormat: number };
+}
+
 /** Remembers what this process has last written to each log, also while its database sleeps. */
 export class RunSources {
   readonly #sources = new Map<GroupId, RunSource>();
   readonly #abilities: Omit<RunSource, 'lastDigest'>;
 
-  /** `leastFormat` returns the `RELEASE_FORMAT` below which no member can go back. */
-  constructor(sql: SqlPort, leastFormat: () => number) {
+  constructor(node: RunningNode) {
     this.#abilities = {
-      isSupported: () => leastFormat() >= RUNS_FORMAT,
-      drawId: () => drawDigits(sql, RUN_ID_BYTES),
+      isSupported: () => node.host.leastFormat >= RUNS_FORMAT,
+      drawId: () => drawDigits(node.thresholds, RUN_ID_BYTES),
     };
   }
 

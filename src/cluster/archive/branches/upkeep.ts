@@ -228,13 +228,15 @@ export class BranchUpkeep {
     for (const branch of this.#others) {
       const closing = this.#closingOf(branch);
       if (closing === null || this.isClosed || this.#removed.has(branch.id)) continue;
+      // A writer that still runs may be about to open its branch again.
+      if (nowMs <= closing.atMs + waitMs) continue;
       const isDue = closing.settledMs !== null && isOld(closing.settledMs);
       if (closing.isExpired === true) {
         await removeBranch(archive, branch);
         this.#removed.add(branch.id);
       } else if (isDue && !all.some(mayBorrow))
         this.#expired = { ...this.#expired, [branch.id]: { ...closing, isExpired: true } };
-      else if (nowMs > closing.atMs + waitMs) await changeKeyOf(archive, branch);
+      else await changeKeyOf(archive, branch);
     }
   }
 }
