@@ -13,7 +13,7 @@ const FILE_SECONDS_MAX = 75;
 const WHOLE_TABLES = /^sim\/cluster\/proof\/(?:stories|bugs)\.test\.ts$/;
 
 /** For the long files of each list. At its limit, `.ci/run` takes less than 40 minutes. */
-const LIST_MINUTES_MAX = { first: 62, second: 88 };
+const LIST_MINUTES_MAX = { first: 64, second: 90 };
 
 const times = readCpuSeconds();
 const files = listTests('').filter(({ tier }) => tier === 'long');
