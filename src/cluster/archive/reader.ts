@@ -106,8 +106,10 @@ export class Reader {
     index: number = span.point.index,
   ): AsyncGenerator<Uint8Array> {
     const lender = this.lenders.get(span.id);
-    if (lender !== undefined)
-      return yield* blocksUpTo(span.end, lender.reader.blocks(lender.key, span, index));
+    if (lender !== undefined) {
+      yield* blocksUpTo(span.end, lender.reader.blocks(lender.key, span, index));
+      return;
+    }
     const parts = this.#parts(key, { ...span, point: { ...span.point, index } });
     for await (const blocks of ahead(parts, (part) => this.#read(part))) yield* splitBlocks(blocks);
   }

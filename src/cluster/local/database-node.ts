@@ -54,8 +54,8 @@ import { storedDataOf } from './node-logs.ts';
 import { type NodeOptions, REPLACE_AFTER_MS } from './node-options.ts';
 import { databaseStatus } from './node-status.ts';
 import { OPEN_GATE, type PinGate } from './pin-gate.ts';
-import { WholeCopies } from './whole-copies.ts';
 import { RunSources } from './run-sources.ts';
+import { WholeCopies } from './whole-copies.ts';
 
 /** Events that a node reports to its owner. */
 export interface DatabaseNodeEvents {
