@@ -118,9 +118,17 @@ export async function compareLogs(
 
 /**
  * Whether the cluster is known to have a change that the branch lacks. If it has none, the branch
- * is merely ahead. `found` must be newer than the manifest.
+ * is merely ahead. `found` must be newer than the manifest. `lacking` is the group whose log lacks
+ * the branch's end, if any.
  */
-export async function hasOwnPast(logs: ComparedLogs, found: SurvivingCatalog): Promise<boolean> {
+export async function hasOwnPast(
+  logs: ComparedLogs,
+  found: SurvivingCatalog,
+  lacking: GroupId | null,
+): Promise<boolean> {
+  // The restart of a chain is such a change: the operator has chosen the shorter log.
+  const chain = lacking === null ? undefined : found.catalog.databases.get(lacking)?.settings.chain;
+  if ((chain?.restartEpoch ?? 0) > 0) return true;
   const order = catalogOrderOf(logs.reader.manifest, found);
   if (order === 'node' || order === 'two pasts') return true;
   const archived = logs.reader.manifest.databases;
@@ -128,7 +136,9 @@ export async function hasOwnPast(logs: ComparedLogs, found: SurvivingCatalog): P
     const row = archived[keyOf(logs.cluster, group)];
     if (row === undefined || row.spans.length === 0) return false;
     const own = await logs.sources.position(group).catch(nullIf(isExternal));
-    if (own === null || own.runs.id === null) return false;
+    if (own === null) return false;
+    if (own.lastWrite > lastSpanOf(row).end.index) return true;
+    if (own.runs.id === null) return false;
     // A start writes entries that change no page, such as headers.
     return isKnownToLack(ancestryInArchive(row), ancestryUpTo(ancestryOf(own), own.lastWrite));
   };

@@ -157,7 +157,7 @@ export class SetBackWatch {
       if (this.#isCompared) return 'diverged';
       await this.#note(error).catch(parts.scope.tolerate(isOperational));
       this.#release();
-      if (await hasOwnPast(logs, found)) return 'diverged';
+      if (await hasOwnPast(logs, found, error.group)) return 'diverged';
       throw error;
     }
   }
