@@ -23,7 +23,7 @@ const REFUSAL = /runs quorlite 0\.6\.0.* Stop all nodes, and start them all with
 const UPLOAD_BYTES = 200_000;
 
 test('a node cannot leave 0.6 alone, and an upgrade of all nodes loses nothing', async () => {
-  // The library and the commands stay those of 0.6.
+  // The library and the commands that ask a node stay those of 0.6.
   await using site = await Site.create(await checkout(releaseOf('0.6').commit));
   await using _ = { [Symbol.asyncDispose]: () => machines.killMachines(site) };
   machines.install(site);
@@ -55,8 +55,10 @@ test('a node cannot leave 0.6 alone, and an upgrade of all nodes loses nothing',
     await assertEqualNodes(site, name, VOTERS);
   const entries = await describeFolder(site.path(`machine${await activeMachine(site)}/data`));
   assert.deepEqual(await describeExport(site, '--url', `http://${address(1)}`), entries);
+  // An earlier release refuses the archive of an upgraded cluster.
+  await using upgraded = await Site.create(ROOT);
   await site.eventually(async () =>
-    assert.deepEqual(await describeExport(site, '--from', archiveOf(site)), entries),
+    assert.deepEqual(await describeExport(upgraded, '--from', archiveOf(site)), entries),
   );
 });
 
