@@ -3,7 +3,7 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { PageFile } from '../../database/history/page-file.ts';
 import { type Rebuilt, Replay } from '../../database/history/replay.ts';
-import { Archive, type CommandFor, type Wanted } from './branches/archive.ts';
+import { Archive, type Wanted } from './branches/archive.ts';
 import type { Choice } from './choose.ts';
 import type { Access } from './encrypted-store.ts';
 import { readBase, readReplies } from './objects.ts';
@@ -18,12 +18,8 @@ export interface ArchiveSource {
 }
 
 /** Opens the branch that has a moment. @throws {QuorliteError} that names the archive */
-export function openArchive(
-  access: Access,
-  wanted?: Wanted,
-  commandFor?: CommandFor,
-): Promise<Reader> {
-  return readingArchive(access, async () => (await Archive.open(access, commandFor)).read(wanted));
+export function openArchive(access: Access, wanted?: Wanted): Promise<Reader> {
+  return readingArchive(access, async () => (await Archive.open(access)).read(wanted));
 }
 
 /** Runs `work`, and names the archive in its error. */
