@@ -101,3 +101,18 @@ test('urlOfBranch() changes only the choice of a URL', () => {
     assert.equal(branchIn(expected), id);
   }
 });
+
+test('urlOfBranch() repeats no credentials of an endpoint, which no request uses', () => {
+  const store = memoryStore(new Map());
+  const endpoints = [
+    'https://key:secret@host:9000/s3',
+    'key:secret@host:9000/s3',
+    'https://host:9000/s3?token=secret',
+    encodeURIComponent('https://key:secret@host:9000/s3'),
+  ];
+  for (const endpoint of endpoints)
+    assert.equal(
+      urlOfBranch({ store, keys: [], url: `s3://bucket?endpoint=${endpoint}&region=eu` }, ID),
+      `s3://bucket?endpoint=https://host:9000/s3&region=eu&branch=${ID}`,
+    );
+});

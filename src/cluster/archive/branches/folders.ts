@@ -6,6 +6,7 @@
 import { encodeText } from '../../../base/pure/bytes.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import { hexadecimal, type Random } from '../../../base/pure/prng.ts';
+import { parseEndpoint } from '../../objects/s3-service.ts';
 import { type Access, EncryptedStore } from '../encrypted-store.ts';
 import type { ArchiveStore } from '../store.ts';
 import { type BranchId, ROOT } from './records.ts';
@@ -85,12 +86,20 @@ export function branchIn(url: string | undefined): BranchId | null {
   throw new QuorliteError('configuration', `${text}. "quorlite archive list" shows their ids`);
 }
 
-/** Returns the URL that chooses a branch, or with null the one that chooses none. */
+/** Returns the URL that chooses a branch, or with null none. It is for texts, and has no secret. */
 export function urlOfBranch({ url, store }: Access, id: BranchId | null): string {
-  const [path = '', query = ''] = (url ?? store.place).split('?', 2);
+  const [path = '', ...query] = (url ?? store.place).split('?');
   const isOther = (pair: string): boolean =>
     pair !== '' && !pair.startsWith(`${BRANCH_PARAMETER}=`);
-  const pairs = query.split('&').filter(isOther);
+  const pairs = query.join('?').split('&').filter(isOther).map(withoutSecrets);
   if (id !== null) pairs.push(`${BRANCH_PARAMETER}=${id}`);
   return pairs.length === 0 ? path : `${path}?${pairs.join('&')}`;
+}
+
+/** Requests use only the origin and the path of an endpoint. */
+function withoutSecrets(pair: string): string {
+  const endpoint = parseEndpoint(new URLSearchParams(pair).get('endpoint') ?? '');
+  if (endpoint === null) return pair;
+  const { username, password, search, origin, pathname } = endpoint;
+  return username + password + search === '' ? pair : `endpoint=${origin}${pathname}`;
 }
