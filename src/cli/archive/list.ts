@@ -96,9 +96,11 @@ async function listBranch(
   return { cluster, writtenAt, checkedAt, users: users.length, databases, problems, failures };
 }
 
-/** The fields of the whole archive are those of its newest open branch, with all earlier ones. */
+/** The fields of the whole archive are those of the open branch written last, and its parents. */
 function archiveDocumentOf(archive: Archive, listed: ReadonlyMap<Branch, BranchListing>): object {
-  const head = archive.chosen ?? openIn(archive.branches).findLast((one) => listed.has(one));
+  const writtenMsOf = ({ manifest }: Branch): number => manifest?.timeMs ?? 0;
+  const open = openIn(archive.branches).filter((one) => listed.has(one));
+  const head = archive.chosen ?? open.sort((a, b) => writtenMsOf(a) - writtenMsOf(b)).at(-1);
   const line = head === undefined ? [] : lineOf(archive.branches, head).reverse();
   const problemsOf = (branch: Branch): readonly string[] =>
     branch.reader instanceof QuorliteError
