@@ -123,3 +123,26 @@ test('LogWriter writes the headers of the golden bytes of a branch', async () =>
     assert.deepEqual(withoutSize(written), withoutSize(stored));
   }
 });
+
+const EXPIRED = {
+  root: { through: 9, cluster: 'b', by: 'c', atMs: 60, settledMs: 70, isExpired: true },
+} as const;
+
+/** A log object that announces the deletion of a branch. Later releases must read these bytes. */
+const GOLDEN_EXPIRY =
+  'mgAAAGITaDCZ7pSie3BUE8FBN1cotS/9IKwNBAASSBkacGnbZqktdp4QM1rgUrO4frVKQ14LfZb+vyHNUMBzbyo/' +
+  's9qH/BknYYlfa8q2VymKAaufCSRFupV/BtC5OL8fAf5AsLVH91r7BZ+UF4J+bcGzcp7sTD8DzwRNVP+Ojl9tZgj6' +
+  'EgkAToMvLBIVwsuEhzBgCXMlmEBQgXBBgQI=';
+
+test('the golden bytes of an expired closing are read and written', async () => {
+  const objects = new Map<string, Uint8Array>();
+  const log = await beginLog(memoryStore(objects));
+  const { store } = log.output;
+  const golden = Buffer.from(GOLDEN_EXPIRY, 'base64');
+  await appendStep(log, { closed: EXPIRED });
+  const [written] = await readHeader(store, NAME);
+  assert.deepEqual(written, decodeHeader(store, NAME, golden)[0]);
+  objects.set(NAME, golden);
+  const { manifest, damage } = await Reader.open(store);
+  assert.deepEqual([damage, manifest.closed], [null, EXPIRED]);
+});
