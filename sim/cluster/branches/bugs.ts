@@ -102,4 +102,12 @@ export const BRANCH_BUGS: Readonly<Record<string, Bug>> = {
       ],
     ],
   },
+  'branches: a header before a checkpoint counts as a write': {
+    story: 'set-back/header',
+    edits: [['cluster/archive/last-write.ts', 'entry.body.length > 0', 'true']],
+  },
+  'branches: a write beyond the archive counts only with a run': {
+    story: 'branches/older-gap',
+    edits: [['cluster/archive/ahead.ts', 'own.lastWrite > lastSpanOf(row).end.index', 'false']],
+  },
 };

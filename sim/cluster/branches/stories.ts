@@ -21,6 +21,7 @@ import {
   turnToSecondSurvivor,
   writeBeside,
 } from './scripts.ts';
+import { startAfterOlderGap, startWithSleepers } from './starts.ts';
 
 /** The scene makes the machines, because several clusters use the same groups at the same time. */
 const PLAN: Partial<Plan> = {
@@ -36,6 +37,8 @@ const PLAN: Partial<Plan> = {
 };
 
 const EXPIRING: Partial<Plan> = { retentionMs: 30_000 };
+
+const TEAMS: Partial<Plan> = { teams: { zones: 1, replaceAfterMs: 3_600_000 } };
 
 const ANY_RETENTION: PlanChanges = (draw) => draw.pick([{}, EXPIRING, EXPIRING]);
 
@@ -55,6 +58,8 @@ export const BRANCH_STORIES: readonly Story[] = [
   storyOf('clone', { size: 1, tell: (scene) => writeBeside(scene, 'clone') }, EXPIRING),
   storyOf('restart-in-drill', { size: 1, tell: restartInDrill }),
   storyOf('restarted-chain', { size: 3, tell: restartTheChain }),
+  storyOf('older-gap', { size: 1, tell: startAfterOlderGap }),
+  storyOf('sleepers', { size: 4, tell: startWithSleepers }, TEAMS),
   storyOf('second-survivor', { size: 3, tell: turnToSecondSurvivor }),
   storyOf('two-survivors', { size: 1, tell: recoverTwoSurvivors }),
   storyOf('deletion', { size: 1, tell: interruptDeletion }, EXPIRING),

@@ -6,8 +6,10 @@
 
 import { assert, must } from '../../../src/base/pure/assert.ts';
 import { CleanupStack } from '../../../src/base/pure/cleanup-stack.ts';
+import { QuorliteError } from '../../../src/base/pure/errors.ts';
 import { ROOT } from '../../../src/cluster/archive/branches/records.ts';
 import { ClusterRestore } from '../../../src/cluster/archive/restore-cluster.ts';
+import { Sources } from '../../../src/cluster/archive/sources.ts';
 import { Machines } from '../../../src/replication/host/groups/machines.ts';
 import { NodeHost } from '../../../src/replication/host/node-host.ts';
 import { CLUSTER_GROUP } from '../../../src/replication/host/node-ports.ts';
@@ -66,6 +68,8 @@ export const SET_BACK_STORIES: readonly Story[] = [
   storyOf('starting-voter', [...voters(3), 'replica'], tellStartingVoter),
   storyOf('restore-option', voters(3), tellRestoreOption),
   storyOf('unreachable', voters(3), tellUnreachable),
+  storyOf('header', voters(1), tellHeader),
+  storyOf('older-holder', voters(1), tellOlderHolder),
   storyOf('diverged', voters(3), tellDiverged),
   storyOf('sound', voters(3), tellSound),
   storyOf('lost-mark', voters(3), tellLostMark),
@@ -236,6 +240,30 @@ async function tellUnreachable(steps: ScriptSteps): Promise<void> {
   if (idleness() === null) world.violate('archive', 'the application still runs');
 }
 
+/** A header is no write, although the checkpoint of a sleep or a stop no longer shows that. */
+async function tellHeader(steps: ScriptSteps): Promise<void> {
+  const { cluster, first } = steps;
+  const archived = await setBack(steps, 'row of a sleeper');
+  cluster.bucket.isDown = true;
+  await orderHeaders(steps);
+  await steps.pause(8000);
+  first.crash('kill');
+  first.start();
+  cluster.bucket.isDown = false;
+  await expectRefusals(steps, 4000);
+  await expectProblem(steps, archived);
+}
+
+/** A node of release 0.8 fails if it is asked for a position. Its digests show the set-back. */
+async function tellOlderHolder(steps: ScriptSteps): Promise<void> {
+  using _older = intercept(Sources.prototype, 'position', () => {
+    return () => Promise.reject(QuorliteError.from(new TypeError('no such question'), 'disk'));
+  });
+  const archived = await setBack(steps, 'row of a sleeper');
+  await expectRefusals(steps, 4000);
+  await expectProblem(steps, archived);
+}
+
 /** The cluster takes changes while it cannot know. Both pasts must stay, and it must go on. */
 async function tellDiverged(steps: ScriptSteps): Promise<void> {
   const { cluster, world, draw, first } = steps;
@@ -351,6 +379,15 @@ async function setBack(steps: ScriptSteps, kind: string): Promise<string> {
   for (const machine of cluster.members) machine.start();
   world.count(`set back before a ${kind}`);
   return archived;
+}
+
+/** Orders a new header for each database, as a new tenure does. */
+async function orderHeaders(steps: ScriptSteps): Promise<void> {
+  await steps.insist(steps.first, 'order headers', (running) =>
+    steps.states
+      .partsOf(running)
+      .table.change([['UPDATE databases SET revision = revision + 1']], 5000),
+  );
 }
 
 function restartAll({ cluster }: ScriptSteps): void {

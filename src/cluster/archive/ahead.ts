@@ -1,6 +1,7 @@
 /** Finds out whether a branch has something that a cluster lacks, and the reverse. */
 
 import { must } from '../../base/pure/assert.ts';
+import { hasCode } from '../../base/pure/errors.ts';
 import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
 import { isExternal, nullIf } from '../../base/system/failures.ts';
 import { Pace } from '../../database/history/pace.ts';
@@ -135,7 +136,7 @@ export async function hasOwnPast(
   const hasOwnWrites = async (group: GroupId): Promise<boolean> => {
     const row = archived[keyOf(logs.cluster, group)];
     if (row === undefined || row.spans.length === 0) return false;
-    const own = await logs.sources.position(group).catch(nullIf(isExternal));
+    const own = await logs.sources.written(group).catch(nullIf(isExternal));
     if (own === null) return false;
     if (own.lastWrite > lastSpanOf(row).end.index) return true;
     if (own.runs.id === null) return false;
@@ -159,8 +160,17 @@ async function containsEnd(logs: ComparedLogs, end: ArchivedEnd): Promise<boolea
   if (await isKnownToContain(parts, end)) return true;
   const record = databases.get(group) ?? retired.get(group);
   if (record === undefined) return false;
-  const own = record.endedMs === null ? await sources.position(group) : null;
-  if (own !== null && contains(ancestryOf(own), ancestryInArchive(archived))) return true;
+  if (record.endedMs !== null) return await isInHistory(logs, record, end);
+  const wanted = ancestryInArchive(archived);
+  try {
+    // Another node may know enough without waking the group. This one has looked already.
+    const own = await sources.position(group, parts.node.held.has(group) ? null : wanted);
+    if (contains(ancestryOf(own), wanted)) return true;
+  } catch (error) {
+    // A node of release 0.8 fails like this, and has only its digests. A gap shows nothing then.
+    if (hasCode(error, 'disk') && (await isInHistory(logs, record, end))) return true;
+    throw error;
+  }
   return await isInHistory(logs, record, end);
 }
 

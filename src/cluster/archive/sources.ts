@@ -16,6 +16,9 @@ import type { HistoryStore } from '../../database/history/store.ts';
 import { digestOf } from '../../database/state/entry.ts';
 import { moved } from '../../database/state/failure.ts';
 import {
+  type Ancestry,
+  ancestryOf,
+  contains,
   encodeRuns,
   type Position,
   readRuns,
@@ -32,6 +35,7 @@ import { Peers, refuseIfSick } from '../control/peers.ts';
 import { staysBehind } from '../control/shortages.ts';
 import { checkpoint, rebuildIn, withSource } from '../history/local-history.ts';
 import { writeBlobList } from './blobs/base-blobs.ts';
+import { lastWriteIn } from './last-write.ts';
 import type { Base, End } from './manifest.ts';
 import { writeBase, writeReplies, type Output } from './objects.ts';
 import { knownPositionOf } from './positions.ts';
@@ -74,9 +78,9 @@ export type BaseAt = End | 'first' | 'latest';
 export type UploadedBase = Base & { readonly runs?: Runs | undefined };
 
 /** The newest state of a group. No entry after `lastWrite` has changed a page. */
-export type PresentPosition = Position & { readonly lastWrite: Index };
+export type WrittenPosition = Position & { readonly lastWrite: Index };
 
-/** Release 0.8 ignores `wantsRuns`, and fails to answer for a position. */
+/** Release 0.8 ignores `wantsRuns`, and fails with `disk` for `position` and `written`. */
 type Question =
   | {
       readonly kind: 'entries';
@@ -84,7 +88,8 @@ type Question =
       readonly after: End;
       readonly wantsRuns?: true;
     }
-  | { readonly kind: 'position'; readonly group: GroupId }
+  | { readonly kind: 'position'; readonly group: GroupId; readonly wanted: Ancestry | null }
+  | { readonly kind: 'written'; readonly group: GroupId }
   | { readonly kind: 'base'; readonly group: GroupId; readonly at: BaseAt };
 
 /**
@@ -172,11 +177,20 @@ export class Sources {
     });
   }
 
+  /**
+   * Asks a node with a copy of a living group for the newest state, which wakes the group. If that
+   * node knows an earlier state that contains `wanted`, it gives that one instead.
+   */
+  position(group: GroupId, wanted: Ancestry | null): Promise<Position> {
+    const read = (answer: Uint8Array): Position => JSON.parse(decodeText(answer)) as Position;
+    return this.#anywhere({ kind: 'position', group, wanted }, STEP_MS, read);
+  }
+
   /** Asks a node with a current copy of a living group, which wakes the group. */
-  position(group: GroupId): Promise<PresentPosition> {
-    const read = (answer: Uint8Array): PresentPosition =>
-      JSON.parse(decodeText(answer)) as PresentPosition;
-    return this.#anywhere({ kind: 'position', group }, STEP_MS, read);
+  written(group: GroupId): Promise<WrittenPosition> {
+    const read = (answer: Uint8Array): WrittenPosition =>
+      JSON.parse(decodeText(answer)) as WrittenPosition;
+    return this.#anywhere({ kind: 'written', group }, STEP_MS, read);
   }
 
   /** Uploads a base. Returns null if no node has that state. */
@@ -235,7 +249,9 @@ export class Sources {
       return encodeText(JSON.stringify(await this.#upload(record, question.at)));
     }
     if (question.kind === 'position')
-      return encodeText(JSON.stringify(await this.#positionOf(record)));
+      return encodeText(JSON.stringify(await this.#positionOf(record, question.wanted)));
+    if (question.kind === 'written')
+      return encodeText(JSON.stringify(await this.#writtenOf(record)));
     const { after, wantsRuns } = question;
     const { blocks, rest, isCurrent, runs } = await withSource(
       this.#parts,
@@ -258,14 +274,29 @@ export class Sources {
     return Buffer.concat([head.view(), ...blocks]);
   }
 
-  #positionOf(record: DatabaseRecord): Promise<PresentPosition> {
-    const { id: group, endedMs } = record;
-    return withSource(this.#parts, record, ({ end }) => {
-      const machine = this.#parts.node.machines.get(group);
-      if (end === null || endedMs !== null || machine === undefined) throw notCurrent();
-      const { index, digest, runs } = must(machine.recorder, () => `${group} has no history`).last;
-      return Promise.resolve({ index, digest, runs, lastWrite: machine.lastWrite });
+  async #positionOf(record: DatabaseRecord, wanted: Ancestry | null): Promise<Position> {
+    if (wanted !== null) {
+      const known = await knownPositionOf(this.#parts, record.id);
+      if (known !== null && contains(ancestryOf(known), wanted)) return known;
+    }
+    return await withSource(this.#parts, record, ({ end }) =>
+      Promise.resolve(this.#newestOf(record, end)),
+    );
+  }
+
+  #writtenOf(record: DatabaseRecord): Promise<WrittenPosition> {
+    return withSource(this.#parts, record, ({ store, group, end }) => {
+      const newest = this.#newestOf(record, end);
+      const lastWrite = lastWriteIn(store, group, Math.min(newest.lastWrite, newest.index));
+      return Promise.resolve({ ...newest, lastWrite });
     });
+  }
+
+  #newestOf({ id: group, endedMs }: DatabaseRecord, end: Source['end']): WrittenPosition {
+    const machine = this.#parts.node.machines.get(group);
+    if (end === null || endedMs !== null || machine === undefined) throw notCurrent();
+    const { index, digest, runs } = must(machine.recorder, () => `${group} has no history`).last;
+    return { index, digest, runs, lastWrite: machine.lastWrite };
   }
 
   /** Call it while the group cannot fall asleep. */

@@ -132,7 +132,7 @@ async function ancestriesOf(
     const lastIndex = local.kind === 'asleep' ? local.lastIndex : Infinity;
     const needed = reason === 'divergence' ? lastIndex : (jumps.at(-1)?.[1] ?? begins);
     const isEnough = endedMs !== null || (known !== null && known.index >= needed);
-    const asked = isEnough ? null : await sources.position(group).catch(nullIf(isExternal));
+    const asked = isEnough ? null : await sources.position(group, null).catch(nullIf(isExternal));
     const position = asked ?? known;
     if (position !== null) ancestries.set(group, ancestryOf(position));
   };
