@@ -149,7 +149,7 @@ test('a file that a restore has refused is not replaced', async () => {
   assert.equal(await readFile(join(folder, 'notes'), 'utf8'), 'no SQL');
 });
 
-test('a restored or recovered cluster continues the backups of its original', async () => {
+test('a restored or recovered cluster continues the backups, and a trial does not', async () => {
   assert.match(await backUp('line', 'line-1'), /Stored a backup/);
   const autoRestore = await configure('line', {});
   await (await open({ directory: join(root, 'line-2'), autoRestore })).close();
@@ -165,5 +165,15 @@ test('a restored or recovered cluster continues the backups of its original', as
   await mkdir(join(root, 'archive'));
   const archive = pathToFileURL(join(root, 'archive')).href;
   assert.match(await backUp('line', 'line-3', { archive }), /Stored a backup/);
-  assert.match(await backUp('line', 'line-4', { restoreFrom: archive }), /Stored a backup/);
+
+  // A trial has no archive, or one of its own.
+  const before = await readFile(join(folder, 'line'));
+  const restore = { restoreFrom: archive };
+  await mkdir(join(root, 'other'));
+  const other = { ...restore, archive: pathToFileURL(join(root, 'other')).href };
+  assert.match(await backUp('line', 'trial-1', restore), /backup of another cluster/);
+  assert.match(await backUp('line', 'trial-2', other), /backup of another cluster/);
+  assert.deepEqual(await readFile(join(folder, 'line')), before);
+
+  assert.match(await backUp('line', 'line-4', { ...restore, archive }), /Stored a backup/);
 });

@@ -64,6 +64,8 @@ const RESTORED_GROUPS = { from: 100_000_000, count: 900_000_000 };
 export interface RestoreSource {
   readonly access: Access;
   readonly moment: Moment;
+  /** Whether the cluster goes on to write this archive. Otherwise it may be a trial. */
+  readonly isContinued: boolean;
   /** Whether an empty archive means that the cluster starts empty, and is no error. */
   readonly mayBeEmpty: boolean;
   /** Whether the archive is known to have had content. That overrides `mayBeEmpty`. */
@@ -206,7 +208,8 @@ export class ClusterRestore {
     const { cluster = null, users = [] } = head?.manifest ?? {};
     const number = head === null ? 0 : lastWritten(head.manifest);
     const added = users.map((user): Change => ['REPLACE INTO users VALUES (?, ?)', ...user]);
-    const origin = { cluster: cluster ?? '', restoredFrom: cluster ?? '', number: String(number) };
+    const succeeded = this.#source.isContinued ? { restoredFrom: cluster ?? '' } : {};
+    const origin = { cluster: cluster ?? '', ...succeeded, number: String(number) };
     const at = String(this.#source.moment.clockMs);
     const isWhole =
       this.#source.moment.clockMs === Infinity && warnings.length + damages.length === 0;

@@ -108,13 +108,15 @@ export class ArchiveService {
     const takeover = this.#takeover;
     this.#archiver = this.access && new Archiver({ ...options, ...this.access, notice, takeover });
     this.mayRestore = source !== null;
+    const isContinued = source?.place === store?.place;
     // The first cluster with such a command line finds no archive.
-    const mayBeEmpty = source?.place === store?.place && restoreAt === null;
+    const mayBeEmpty = isContinued && restoreAt === null;
     this.#restore = async (parts, volumes) => {
       if (source === null || restoreFrom === null) return;
       await new ClusterRestore(parts, {
         access: { store: source, keys, url: restoreFrom },
         moment,
+        isContinued,
         mayBeEmpty,
         isRequired: settings.restoreRequired === true,
         allowsEarlier: settings.restoreEarlier === true,

@@ -13,7 +13,10 @@ export interface RestoredBackup {
 
 /** Where the data of a cluster comes from. */
 export interface Ancestry {
-  /** The clusters from which it was recovered or restored, each with the calendar time of that. */
+  /**
+   * The clusters from which it was recovered or restored, each with the calendar time of that. A
+   * restore counts only if the cluster continues the archive, which a trial does not.
+   */
   readonly clusters: readonly { readonly cluster: string; readonly atMs: number }[];
   readonly backup: RestoredBackup | null;
 }

@@ -29,8 +29,9 @@ const TABLE =
  *
  * `origins` and `originSink` are described in `origin.ts`, and `survived` in `survived.ts`.
  *
- * `restoredFrom` is the cluster from whose archive this one was restored, and `restoredBackup` the
- * backup from which it was made. Automatic backups read both; see `backups/ancestry.ts`.
+ * `restoredFrom` is the cluster from whose archive this one was restored, if it continues that
+ * archive. `restoredBackup` is the backup from which it was made. Automatic backups read both; see
+ * `backups/ancestry.ts`.
  *
  * A key that begins with `loss ` says what a damaged archive has cost, and its value says when.
  */
