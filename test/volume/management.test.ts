@@ -348,11 +348,15 @@ test('an application starts once the files of its left-out volume are accepted',
 
   const node = machines.start(0, VOLUME, IDLE);
   await logs(node, /Cannot mount the volume data: .* run: quorlite volume accept data/);
+  await says(machines, 'volume list', /^data +run +left-out /m);
+  await says(machines, 'volume list --json', /"isLeftOut": ?true/);
+  await says(machines, 'volume status', /has left it out.*volume accept data/);
   await says(machines, 'volume accept data', /^[12]: .*--yes/);
   await says(machines, 'volume accept data --yes', /^1: .*database lost .*"force"/);
   await says(machines, 'database drop lost --force --yes');
   await says(machines, 'volume accept data --yes', /^0: Accepted.*"lost.db" has lost its/s);
   await nextStart(machines);
   assert.equal(await sh(home, 'cat data/plain'), '1');
+  await says(machines, 'volume list', /^data +run +held /m);
   await says(machines, 'status', /volume data may have missing files/);
 });

@@ -23,8 +23,8 @@ export async function showVolumeList(options: VolumeListOptions): Promise<number
 }
 
 function summaryOf(status: VolumeStatus): object {
-  const { volume, kind, state, holder, sizeBytes, claim } = status;
-  return { volume, kind, state, holder, sizeBytes, ...completeSettings(status), claim };
+  const { volume, kind, state, isLeftOut, holder, sizeBytes, claim } = status;
+  return { volume, kind, state, isLeftOut, holder, sizeBytes, ...completeSettings(status), claim };
 }
 
 function volumeLines(volumes: readonly VolumeStatus[]): string[] {
@@ -34,7 +34,7 @@ function volumeLines(volumes: readonly VolumeStatus[]): string[] {
   const rows = volumes.map((one) => [
     one.volume,
     one.kind === 'attached' ? 'attach' : 'run',
-    one.state,
+    one.isLeftOut === true ? 'left-out' : one.state,
     one.holder ?? '-',
     one.sizeBytes === null ? '?' : bytesText(one.sizeBytes),
     ...settings.map((row) => cellOf(one, row)),

@@ -1,4 +1,5 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { leftOutRemedy } from '../../cluster/catalog/left-out.ts';
 import { claimLabel, volumeNamed } from '../../volume/core/claim-name.ts';
 import { CALL_KINDS, RESOURCE_KEYS, type ResourceAmounts } from '../../volume/core/figures.ts';
 import type { VolumesStatus, VolumeStatus } from '../../volume/service/reports.ts';
@@ -56,7 +57,7 @@ function blocksOf(status: VolumeStatus): string[][] {
   rows.push(...durabilityRows(status), ...roomRows(status));
   if (mount === null)
     return [
-      [`No node reports a mount of the volume ${volume}.${UNMOUNTED[status.state] ?? ''}`],
+      [`No node reports a mount of the volume ${volume}.${whyUnmounted(status)}`],
       columnLines(rows),
       ...commandBlocks(status),
     ];
@@ -70,6 +71,11 @@ function blocksOf(status: VolumeStatus): string[][] {
     callLines(mount),
     pathLines(mount),
   ];
+}
+
+function whyUnmounted({ volume, state, isLeftOut }: VolumeStatus): string {
+  if (isLeftOut === true) return ` A recovery has left it out. ${leftOutRemedy(volume)}`;
+  return UNMOUNTED[state] ?? '';
 }
 
 function warningLines({ kind, mount }: VolumeStatus): string[] {

@@ -18,6 +18,8 @@ export interface VolumeEntry extends VolumeSettings {
   /** `lost`: its holder stopped answering, and no node has taken the volume since. */
   readonly state: 'unfinished' | 'free' | 'held' | 'lost';
   readonly holder: NodeId | null;
+  /** Set if a recovery has found no consistent state of it, so that it cannot be mounted. */
+  readonly isLeftOut?: true;
   /** The other attached volumes of its latest tenure, if there are any. */
   readonly heldWith?: readonly string[];
 }
@@ -51,7 +53,8 @@ export interface DroppedVolume extends Pick<VolumeSettings, 'claim'> {
 
 /** Returns all volumes, in the order of their names. */
 export function listVolumes(catalog: Catalog): VolumeEntry[] {
-  const entries = [...catalog.volumes.values()].flatMap(({ name, settings }): VolumeEntry[] => {
+  const entries = [...catalog.volumes.values()].flatMap((record): VolumeEntry[] => {
+    const { id, name, settings } = record;
     const volume = metadataVolumeOf(settings);
     if (volume === null || name === null) return [];
     const { isAttached, isLost, node: holder } = holdingOf(catalog, volume);
@@ -66,6 +69,7 @@ export function listVolumes(catalog: Catalog): VolumeEntry[] {
         kind,
         state,
         holder,
+        ...(catalog.leftOut.has(id) && { isLeftOut: true }),
         ...(heldWith.length > 0 && { heldWith }),
         ...volumeSettingsOf(settings),
       },
