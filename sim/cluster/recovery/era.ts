@@ -86,7 +86,6 @@ export class Era {
 
   /** Deletes the survivor's history of a group, as a lack of space does. */
   async prune(group: GroupId): Promise<void> {
-    this.#questions.pruned.add(group);
     const { history } = this.scene.partsOf(this.survivor).node;
     await this.survivor.ask(() => Promise.resolve(history.giveUp(group, 'the disk is full')));
     // A checkpoint of any group makes the deletion durable.

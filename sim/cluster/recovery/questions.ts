@@ -24,8 +24,6 @@ const ASKED = 'recoveries with two pasts';
 
 /** Judges the questions of one recovery. Make it while the survivor runs. */
 export class QuestionJudge {
-  /** The groups whose history the survivor has deleted. */
-  readonly pruned: Set<GroupId> = new Set();
   readonly #scene: AttachScene;
   readonly #survivor: Machine;
   /** Names the survivor's process in `Seen.reachedBy`. */
@@ -82,8 +80,7 @@ export class QuestionJudge {
       archived.spans.at(-1),
       () => `The archive has no base of ${archived.name}`,
     );
-    const isReached = this.#reachedIn(group).some(({ digest }) => digest === end.digest);
-    return isReached && !this.pruned.has(group);
+    return this.#reachedIn(group).some(({ digest }) => digest === end.digest);
   }
 
   #isPassedBy({ key, spans }: Keyed): boolean {

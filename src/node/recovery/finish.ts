@@ -32,9 +32,8 @@ import {
 } from '../../cluster/databases/recovery-plan.ts';
 import { endRecovery, type Recovery, saveRecovery } from '../../cluster/databases/recovery.ts';
 import { makePages } from '../../cluster/history/local-history.ts';
-import { statesInHistory } from '../../database/history/log-blocks.ts';
 import { timeText } from '../../database/history/moment.ts';
-import { type Ancestry, ancestryOf, contains } from '../../database/state/runs.ts';
+import { type Ancestry, ancestryOf } from '../../database/state/runs.ts';
 import { isLost } from '../../volume/past/lost-files.ts';
 import { takeCatalog } from './archived-catalog.ts';
 import { compareWithArchive } from './compare.ts';
@@ -47,6 +46,7 @@ import {
   takeDrop,
 } from './databases.ts';
 import { twoPastsText } from './decision.ts';
+import { knownStates } from './known-states.ts';
 import { survivingState } from './own-pages.ts';
 import { type ComparedArchive, type RecoveryParts, reportLoss } from './replace.ts';
 import { keepOtherVolume, markVolumesUsed, takeArchivedVolume, takeOwnVolume } from './volumes.ts';
@@ -151,16 +151,12 @@ async function readBranch(
 
 /** The command has saved each database, so its runs are known without waking it. */
 async function statesOf(parts: RecoveryParts, groups: readonly GroupId[]): Promise<HasState> {
-  const ancestries = new Map<GroupId, Ancestry>();
+  const ancestries = new Map<GroupId, Ancestry[]>();
   for (const group of groups) {
     const position = await knownPositionOf(parts, group);
-    if (position !== null) ancestries.set(group, ancestryOf(position));
+    if (position !== null) ancestries.set(group, [ancestryOf(position)]);
   }
-  const isInHistory = statesInHistory(parts.node.history);
-  return (group, state) => {
-    const isListed = state.run !== undefined && contains(ancestries.get(group) ?? [], [state.run]);
-    return isListed || isInHistory(group, state);
-  };
+  return knownStates((group) => ancestries.get(group) ?? [], parts.node.history);
 }
 
 /** Compares only if the command has not seen the archive as it is now. */

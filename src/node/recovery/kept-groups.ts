@@ -10,14 +10,14 @@ import type { DatabaseRecord } from '../../cluster/catalog/records.ts';
 import type { LogPoint } from '../../cluster/databases/recovery-plan.ts';
 import type { Survivor } from '../../cluster/databases/survivor.ts';
 import type { StoredBlock } from '../../database/history/history-file.ts';
-import { blocksOfLog, digestIn, statesInHistory } from '../../database/history/log-blocks.ts';
+import { blocksOfLog, digestIn } from '../../database/history/log-blocks.ts';
 import { Pace } from '../../database/history/pace.ts';
 import { PageFile } from '../../database/history/page-file.ts';
 import { openSaved } from '../../database/history/past.ts';
 import type { SavedPages } from '../../database/history/recorder.ts';
 import { HistoryStore } from '../../database/history/store.ts';
 import { PinnedFiles } from '../../database/pinned/files.ts';
-import { type Ancestry, ancestryOf, contains } from '../../database/state/runs.ts';
+import { type Ancestry, ancestryOf } from '../../database/state/runs.ts';
 import { reconcile } from '../../replication/host/groups/make-replica.ts';
 import { scratchPathIn } from '../../replication/host/survivor.ts';
 import type { Index } from '../../replication/raft/entry.ts';
@@ -25,6 +25,7 @@ import { openCopy } from '../../sqlite/pages/copy.ts';
 import { StateDirectory } from '../../sqlite/pages/state-directory.ts';
 import { recordsAtStart } from './kept-catalog.ts';
 import { KeptLine, type LineParts } from './kept-line.ts';
+import { knownStates } from './known-states.ts';
 
 const NO_HISTORY: LineParts['store'] = {
   *blocks() {},
@@ -88,15 +89,13 @@ export class KeptGroups {
   readonly hasState: HasState = (group, state) => {
     const isIn = (blocks: Iterable<StoredBlock>): boolean =>
       digestIn(blocks, state.index) === state.digest;
-    const { run } = state;
     const end = this.survivor.found.ends?.get(group);
     const known = [...(this.#ancestries.get(group) ?? []), ...(end ? [ancestryOf(end)] : [])];
     return (
-      (run !== undefined && known.some((ancestry) => contains(ancestry, [run]))) ||
+      knownStates(() => known, this.history)(group, state) ||
       this.#checkpoints.has(`${group} ${state.digest}`) ||
       isIn(this.#logOf(group)) ||
-      isIn(this.pinned.blocksOf(group)) ||
-      statesInHistory(this.history)(group, state)
+      isIn(this.pinned.blocksOf(group))
     );
   };
 
