@@ -134,6 +134,18 @@ export class NodeProgress {
     return commits.lives.get(id)?.closedTick === Infinity && (this.applied.get(id) ?? 0) >= last;
   }
 
+  /** A stored position may be an entry that changes no page, such as the fence of a tenure. */
+  #hasPositions(metadata: DatabaseRecord, records: readonly DatabaseRecord[]): boolean {
+    const { folder = null } = this.#commits.changesOf(metadata.id).at(-1)?.content ?? {};
+    return records.filter(isFile).every(({ id, settings }) => {
+      const token = String(settings.volume?.split('/').at(-1));
+      const position = folder?.positions.get(token) ?? 0;
+      if ((this.applied.get(id) ?? 0) >= position) return true;
+      // The position of a restored volume may belong to the log of another cluster.
+      return position > (this.#commits.statesOf(id).at(-1)?.seen.index ?? 0);
+    });
+  }
+
   #lookAtAll(hasHappened: () => boolean): void {
     const heads = this.#commits.lives.values().filter(({ record }) => !isFile(record));
     for (const lineage of new Set(heads.map(({ record }) => record.lineage)))
@@ -158,6 +170,7 @@ export class NodeProgress {
     if (!records.every((record) => this.#hasAll(record))) return false;
     const [head] = own;
     if (head?.settings.volume === undefined) return true;
+    if (!this.#hasPositions(head, records)) return false;
     const isSkipped = (group: GroupId, index: number): boolean =>
       index <= (this.#snapshots.get(group)?.index ?? 0);
     return head.settings.attached?.unfinished !== true && isAtRest(commits, records, isSkipped);

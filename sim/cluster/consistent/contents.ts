@@ -27,6 +27,10 @@ export interface Content {
 /** What a state of a volume's metadata needs besides its pages. */
 export interface FolderContent {
   readonly tokens: readonly string[];
+  /** The SQLite files that are deleted, and may still be open. No program can open them again. */
+  readonly unlinked: readonly string[];
+  /** The stored log index of each SQLite file, by its token. */
+  readonly positions: ReadonlyMap<string, number | null>;
   readonly blobs: readonly BlobRef[];
 }
 
@@ -62,18 +66,27 @@ export function contentOf(pages: BaseFile): Content {
   const rewritten = new Set([1, ...REWRITTEN_TABLES.map((one) => rootPageOf(pages, one))]);
   const kept = all.filter((page) => !rewritten.has(page));
   const tokens: string[] = [];
+  const unlinked: string[] = [];
   let visibleSum = sumOf(pages, [entry]);
   for (const row of recordsIn(pages, inode)) {
-    if (integerIn(row[COLUMN.links]) === 0) continue;
+    const isLinked = integerIn(row[COLUMN.links]) !== 0;
+    const token = textIn(row[COLUMN.token]);
+    if (token !== '') (isLinked ? tokens : unlinked).push(token);
+    if (!isLinked) continue;
     for (const { page, start, end } of row)
       if (end > start) visibleSum = crc32(page.subarray(start, end), visibleSum);
-    const token = textIn(row[COLUMN.token]);
-    if (token !== '') tokens.push(token);
   }
   const id = textIn([...recordsIn(pages, volume)][0]?.[COLUMN.volumeId]);
-  const folder = id === '' ? null : { tokens, blobs: [...liveBlobsIn(pages)] };
+  const files = { tokens, unlinked, positions: positionsIn(pages) };
+  const folder = id === '' ? null : { ...files, blobs: [...liveBlobsIn(pages)] };
   const sum = hasRedoRows(pages) ? sumOfRows(pages) : sumOf(pages, kept);
   return { sum, visibleSum: visibleSum + Number(id !== ''), folder };
+}
+
+function positionsIn(pages: BaseFile): Map<string, number | null> {
+  const root = rootPageOf(pages, 'position');
+  const rows = root === null ? [] : [...recordsIn(pages, root)];
+  return new Map(rows.map(([token, index]) => [textIn(token), integerIn(index)]));
 }
 
 function hasRedoRows(pages: BaseFile): boolean {

@@ -211,10 +211,15 @@ export class RecoveryJudge {
   }
 
   /** Compares the printed states and their time with the pages that the node has. */
-  #checkStates({ line }: Subject, parts: readonly Part[]): Failure | null {
+  #checkStates({ name, line }: Subject, parts: readonly Part[]): Failure | null {
     if (line === undefined || line.states.length === 0) return null;
     const states = line.states.map(({ group, index }) => this.#versions.stateAt(group, index));
-    const printed = states.map((state) => state?.content ?? EMPTY);
+    const unlinked = parts[0]?.content.folder?.unlinked.map((token) => `${name}/${token}`) ?? [];
+    const isLinked = (group: GroupId): boolean =>
+      !unlinked.includes(this.#copy.commits.lives.get(group)?.record.settings.volume ?? '');
+    const printed = line.states.flatMap(({ group }, at) =>
+      isLinked(group) ? (states[at]?.content ?? EMPTY) : [],
+    );
     const found = parts.map(({ content }) => content).filter((one) => one !== ABSENT);
     if (sumsText(printed) !== sumsText(found))
       return { kind: 'a false plan', text: `does not have ${JSON.stringify(line.states)}` };
