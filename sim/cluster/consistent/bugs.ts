@@ -11,6 +11,7 @@ export const CONSISTENT_BUGS: Readonly<Record<string, Bug>> = {
   },
   'consistent: a snapshot passes the pin': {
     story: 'consistent/aimed/snapshot',
+    seed: 2,
     edits: [[PINS, 'record === undefined || !pin || pin.isGivenUp', 'true']],
   },
   'consistent: a retirement passes the pin': {
@@ -37,6 +38,7 @@ export const CONSISTENT_BUGS: Readonly<Record<string, Bug>> = {
   },
   'consistent: the search ignores groups that are set aside': {
     story: 'consistent/aimed/snapshot',
+    seed: 2,
     edits: [['node/recovery/kept-groups.ts', 'this.pinned.rows.has(group)', 'false']],
   },
   'consistent: an idle volume gets no note': {
@@ -66,6 +68,7 @@ export const CONSISTENT_BUGS: Readonly<Record<string, Bug>> = {
   },
   'consistent: groups that are set aside are released without a proof': {
     story: 'consistent/aimed/snapshot',
+    seed: 2,
     edits: [
       [
         VOLUME_PIN,

@@ -122,6 +122,7 @@ export const RECOVERY_BUGS: Readonly<Record<string, Bug>> = {
   },
   'recovery: a snapshot stands for an earlier position': {
     story: 'consistent/aimed/snapshot',
+    seed: 2,
     edits: [['node/recovery/kept-line.ts', 'this.#lastSavedCommit <= position && ', '']],
   },
   'recovery: a database without its copy stays empty': {
