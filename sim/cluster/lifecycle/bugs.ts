@@ -24,7 +24,7 @@ export const LIFECYCLE_BUGS: Readonly<Record<string, Bug>> = {
     edits: [[TRANSITIONS, '`(revision = ?', '`(true OR revision = ?']],
   },
   'lifecycle: misses a deployment before the start': {
-    story: 'lifecycle/calm',
+    story: 'script/late-deployment',
     edits: [[SUPERVISOR, ' || installed.version !== version', '']],
   },
   'lifecycle: a slow inspection is an obstacle': {

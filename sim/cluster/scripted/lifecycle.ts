@@ -52,6 +52,24 @@ export async function claimLate(steps: ScriptSteps): Promise<void> {
   if (tenures.length > 0) world.violate('application', 'version 1.9 has started after 1.10');
 }
 
+/** A newer version is installed between a node's claim and its start. No older one may follow. */
+export async function deployAfterClaim(steps: ScriptSteps): Promise<void> {
+  const { first, world } = steps;
+  let version = '1.9';
+  const started = await supervise(steps, first, {
+    inspect: () => Promise.resolve(version),
+    begin: async () => {
+      version = '1.10';
+    },
+  });
+  if (started.length === 0) world.violate('application', 'version 1.10 has not started');
+  const standby = steps.otherThan(first);
+  const tenures = await supervise(steps, standby, { inspect: () => Promise.resolve('1.9') });
+  await steps.inject('kill', first, 5000);
+  await steps.pause(3000);
+  if (tenures.length > 0) world.violate('application', 'version 1.9 has started after 1.10');
+}
+
 /** Each inspection takes longer than a step may. That delays the start, and is no obstacle. */
 export async function inspectSlowly(steps: ScriptSteps): Promise<void> {
   const { first, world } = steps;

@@ -51,6 +51,7 @@ import {
 import { keepOldPages, loseOldPages } from '../scripted/kept-versions.ts';
 import {
   claimLate,
+  deployAfterClaim,
   hangInInspection,
   inspectSlowly,
   lockAfterRestart,
@@ -121,6 +122,7 @@ export const SCRIPTED_STORIES: readonly Story[] = [
   scripted('script/stopped-move', {}, moveWhileStopped),
   scripted('script/lost-target', {}, moveToLostHost),
   scripted('script/late-claim', {}, claimLate),
+  scripted('script/late-deployment', {}, deployAfterClaim),
   scripted('script/slow-inspection', {}, inspectSlowly),
   scripted('script/slow-single-node', { roles: ['voter'] }, inspectSlowly),
   scripted('script/hung-inspection', {}, hangInInspection),
