@@ -48,6 +48,7 @@ export const SPACE_BUGS: Readonly<Record<string, Bug>> = {
   },
   'space: a lost database is listed': {
     story: 'space/calm-limit',
+    seed: 3,
     edits: [[UNDOS, "standings.get(id) !== 'none'", 'true']],
   },
   'space: an upload pushes history out': {
