@@ -56,13 +56,22 @@ export function syncName(file: string): void {
 
 /** Makes a directory and its missing parents, durably. */
 export function makeDurableDirectory(directory: string, mode = 0o777): void {
-  if (fs.statSync(directory, { throwIfNoEntry: false })?.isDirectory() === true) return;
+  if (isDirectory(directory)) return;
   const parent = path.dirname(directory);
   if (parent !== directory) makeDurableDirectory(parent, mode);
-  // Another process may be making it too, which `recursive` allows.
-  fs.mkdirSync(directory, { recursive: true, mode });
+  try {
+    // With `recursive`, Node reports a read-only file system and a used-up quota as `ENOENT`.
+    fs.mkdirSync(directory, { mode });
+  } catch (error) {
+    // Another process may be making it too.
+    if (!isDirectory(directory)) throw error;
+  }
   syncPath(directory);
   syncPath(parent);
+}
+
+function isDirectory(file: string): boolean {
+  return fs.statSync(file, { throwIfNoEntry: false })?.isDirectory() === true;
 }
 
 /** Syncs a directory, its name, and all below it, in the background. It follows no link below. */
