@@ -210,7 +210,7 @@ function lossLines(found: Found, use: ArchiveUse): string[] {
   else if (use === 'optional' && archive.kind === 'unchecked')
     lines.push('If the node can read the archive at its start, it takes what is newer there.');
   else if (use === 'given up' && archive.kind !== 'none')
-    lines.push('Changes that only the archive has will be lost.');
+    lines.push('Changes that only the archive has are GIVEN UP. They stay in their branch of it.');
   const outcomes = new Set(
     linesOf(found.planned.plan)
       .filter(({ kind }) => kind === 'volume')

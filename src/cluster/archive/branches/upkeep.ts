@@ -22,7 +22,7 @@ import type { LogWriter } from '../log-writer.ts';
 import { Reader } from '../reader.ts';
 import { unlisted } from '../store-errors.ts';
 import { subjectsWithoutBase } from './borrow.ts';
-import { KnownStates, writesOnlyIn, writesText } from './exclusive.ts';
+import { type ExclusiveWrites, KnownStates, writesOnlyIn, writesText } from './exclusive.ts';
 import { announceBranch, listBranches, signOf, storeOfBranch, urlOfBranch } from './folders.ts';
 import { changeKeyOf, removeBranch, type WholeArchive } from './others.ts';
 import { type Branch, isBegun, isReadable, readBranches } from './read.ts';
@@ -164,13 +164,11 @@ export class BranchUpkeep {
     const choice =
       this.#closingOf(branch) === null ? '. A restore must choose between the two' : '';
     const lack = `The branch ${id} of the archive ${content} that this cluster lacks`;
-    const url = urlOfBranch(this.#options.archive, id);
-    const save = sh`quorlite restore FILE --db NAME --from ${url}`;
     return {
       kind: 'archive-branch',
       subject: id,
       message: `${lack}${choice}. A dismissal gives that branch up`,
-      remedy: `Save what you need with: ${save}. Then dismiss this loss, which gives the branch up`,
+      remedy: remedyFor(urlOfBranch(this.#options.archive, id), writes),
     };
   }
 
@@ -239,6 +237,20 @@ export class BranchUpkeep {
       else await changeKeyOf(archive, branch);
     }
   }
+}
+
+/** A stored loss keeps its first text, so the remedy also says where later writes are listed. */
+function remedyFor(url: string, writes: readonly ExclusiveWrites[]): string {
+  const kinds = new Set(writes.map(({ kind }) => kind));
+  const commands: string[] = [];
+  if (kinds.has('database') || kinds.size === 0)
+    commands.push(sh`quorlite restore FILE --db NAME --from ${url}`);
+  if (kinds.has('volume')) commands.push(sh`quorlite volume export NAME FOLDER --from ${url}`);
+  return (
+    'The branch may have got further writes, which "quorlite archive list" shows. ' +
+    `Save what you need with: ${commands.join(', and with: ')}. ` +
+    'Then dismiss this loss, which gives the branch up'
+  );
 }
 
 /** Returns what differs between two readings of a branch if it has changed. */
