@@ -102,6 +102,20 @@ export const BRANCH_BUGS: Readonly<Record<string, Bug>> = {
       ],
     ],
   },
+  'branches: a restored cluster answers before its branch has begun': {
+    story: 'branches/lost-at-once',
+    edits: [['cluster/archive/service.ts', 'if (hasRestored) await', 'if (false) await']],
+  },
+  'branches: a cluster takes writes before its branch has begun': {
+    story: 'branches/lost-at-once',
+    edits: [
+      [
+        'cluster/archive/set-back.ts',
+        'this.#isForking = true;',
+        'this.#isForking = true; this.#release();',
+      ],
+    ],
+  },
   'branches: a header before a checkpoint counts as a write': {
     story: 'set-back/header',
     edits: [['cluster/archive/last-write.ts', 'entry.body.length > 0', 'true']],

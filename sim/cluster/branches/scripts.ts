@@ -92,6 +92,33 @@ export async function restoreWithoutRoom(scene: BranchScene): Promise<void> {
   await expectServing(scene);
 }
 
+/**
+ * A cluster that has rejected a past is lost as soon as it has answered: a restored one to a read,
+ * and a recovered one to a write. No restore may bring that past back.
+ */
+export async function loseAtOnce(scene: BranchScene): Promise<void> {
+  const at = await archive(scene, ALL);
+  await archive(scene, ALL);
+  await loseAndRestore(scene, { at });
+  await restoreOwnPast(scene);
+  await archive(scene, ALL);
+  const image = scene.production.takeImage();
+  await archive(scene, ALL);
+  takeDisksOf(scene, image);
+  await recover(scene, 'accept loss', 'nothing');
+  await scene.write(['main']);
+  await restoreOwnPast(scene);
+}
+
+/** Loses production now. The next cluster may have only writes that production has had. */
+async function restoreOwnPast(scene: BranchScene): Promise<void> {
+  const last = scene.production.past;
+  await loseAndRestore(scene);
+  const rejected = scene.production.past.writes.difference(last.writes);
+  if (rejected.size > 0)
+    scene.world.violate('restored', `the rejected writes ${[...rejected].join()} are back`);
+}
+
 /** `--restore-at` stays in the configuration, and takes the next cluster back again. */
 export async function repeatTheTime(scene: BranchScene): Promise<void> {
   const at = await archive(scene, ALL);

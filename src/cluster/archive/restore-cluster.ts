@@ -100,6 +100,8 @@ interface Found extends ClusterChoice {
 
 /** The part of one node in the restore of its cluster. */
 export class ClusterRestore {
+  /** Whether `run` has found the cluster new, or only partly restored. */
+  hasRestored = false;
   readonly #parts: ClusterParts;
   readonly #source: RestoreSource;
   #found: Promise<Found> | null = null;
@@ -161,6 +163,7 @@ export class ClusterRestore {
       // The plan makes the cluster look used, and may have come after the notes were read.
       return (await readNotes(table)).restore === undefined;
     }
+    this.hasRestored = true;
     if (!node.isLeader) return false;
     if (node.isWitness) await catalog.transferLeadership(null, STEP_MS);
     else if (notes.restore !== 'planned') await this.#plan(notes);

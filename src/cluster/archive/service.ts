@@ -78,7 +78,8 @@ export class ArchiveService {
   readonly access: Access | null;
   readonly #archiver: Archiver | null;
   readonly #takeover: TakeoverWait;
-  readonly #restore: (parts: ClusterParts, volumes: VolumeRestoreSteps) => Promise<void>;
+  /** Resolves with whether the cluster has been restored in this call. */
+  readonly #restore: (parts: ClusterParts, volumes: VolumeRestoreSteps) => Promise<boolean>;
   readonly #stopping = new AbortController();
   readonly #requests = new AbortController();
   #running: Running | null = null;
@@ -112,8 +113,8 @@ export class ArchiveService {
     // The first cluster with such a command line finds no archive.
     const mayBeEmpty = isContinued && restoreAt === null;
     this.#restore = async (parts, volumes) => {
-      if (source === null || restoreFrom === null) return;
-      await new ClusterRestore(parts, {
+      if (source === null || restoreFrom === null) return false;
+      const restore = new ClusterRestore(parts, {
         access: { store: source, keys, url: restoreFrom },
         moment,
         isContinued,
@@ -121,7 +122,9 @@ export class ArchiveService {
         isRequired: settings.restoreRequired === true,
         allowsEarlier: settings.restoreEarlier === true,
         volumes,
-      }).run();
+      });
+      await restore.run();
+      return restore.hasRestored;
     };
   }
 
@@ -139,8 +142,9 @@ export class ArchiveService {
   async start(parts: ClusterParts, volumes: VolumeRestoreSteps): Promise<void> {
     const setBack = this.access && new SetBackWatch(parts, this.access.store.place);
     if (setBack !== null) parts.scope.spawn(setBack.run(parts.catalog, this.mayRestore));
-    await this.#restore(parts, volumes).catch((error: unknown) => {
+    const hasRestored = await this.#restore(parts, volumes).catch((error: unknown) => {
       if (!this.#stopping.signal.aborted) throw error;
+      return false;
     });
     if (this.#stopping.signal.aborted || this.#archiver === null) return;
     if (this.access === null || setBack === null) return;
@@ -151,6 +155,9 @@ export class ArchiveService {
     const given = { scheduler, catalog, losses, setBack, takeovers };
     const ended = this.#archiver.run(given, this.#stopping.signal);
     this.#running = { parts, ended };
+    // Reads wait like writes here. A restore counts as done when the node answers, and the next one
+    // would undo it until the new branch has begun.
+    if (hasRestored) await parts.node.writeBarrier.delay();
   }
 
   /** Uploads the last entries if that is quick, and ends all requests. */

@@ -4,6 +4,8 @@
  *
  * - After a start of the whole cluster, the writer compares the archive before it uploads anything.
  *   Writes wait for that, but not for long, so an unreachable archive stops nobody.
+ * - If the cluster needs a new branch, writes also wait for that. Until the branch has begun, a
+ *   restore would give the past that the cluster has left.
  * - The result is the note `ahead`, which every node obeys. The note names the cluster and the
  *   archive, so it ends with `quorlite recover`, and with another URL.
  * - If the cluster has a second past already, the note ends as soon as that has its own branch.
@@ -173,11 +175,9 @@ export class SetBackWatch {
     this.#isDoubted = false;
   }
 
-  /** Call it when a writer is about to begin a branch. */
+  /** Call it when a writer is about to begin a branch. A wait or a refusal ends in `onWritten`. */
   onFork(): void {
     this.#isForking = true;
-    // A refusal lasts until the branch exists, and the other one is reported.
-    if (this.#ahead === null) this.#release();
   }
 
   /** Call it when a writer has added to its branch, and has reported the others. */
