@@ -1,6 +1,7 @@
 import type { Disk } from '../../base/disk/disk.ts';
 import { NodeDisk } from '../../base/disk/node-disk.ts';
 import { must } from '../../base/pure/assert.ts';
+import { encodeText } from '../../base/pure/bytes.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
@@ -12,14 +13,19 @@ import { Recorder } from '../../database/history/recorder.ts';
 import { HistoryStore } from '../../database/history/store.ts';
 import type { DatabaseMachine } from '../../database/machine/machine.ts';
 import {
-  drawDigits,
   openDatabase,
   type OpenDatabaseOptions,
   poolOf,
   type SqlPort,
   THREADED_SQL,
 } from '../../database/open.ts';
-import { encodeEntry, NO_BODY, NO_REPLIES, RUN_ID_BYTES } from '../../database/state/entry.ts';
+import {
+  digestOf,
+  encodeEntry,
+  NO_BODY,
+  NO_REPLIES,
+  RUN_ID_BYTES,
+} from '../../database/state/entry.ts';
 import { SharedSqlite } from '../../database/state/shared-sqlite.ts';
 import { CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
 import { applyLog, type StoredNode } from '../../replication/host/read-catalog.ts';
@@ -257,7 +263,7 @@ export function sortOut({ groups, records }: Pick<Surviving, 'groups' | 'records
 async function continueAt(
   machine: DatabaseMachine,
   index: Index,
-  { clock, sql }: RecoveryPorts,
+  { clock }: RecoveryPorts,
 ): Promise<void> {
   const { last } = must(machine.recorder, () => 'No recorder');
   const { digest: base, settings } = last;
@@ -271,7 +277,8 @@ async function continueAt(
     rows: null,
     newHeader: null,
   };
-  const run = drawDigits(sql, RUN_ID_BYTES);
+  // The index is random. A repeated recovery must make the entry that the history may have already.
+  const run = digestOf(encodeText(`${base} ${index}`)).slice(0, 2 * RUN_ID_BYTES);
   const data = encodeEntry({ ...empty, base, clockMs, settings, run }, NO_BODY);
   machine.apply([{ index, term: 0, kind: 'normal', data }], index);
   if ((await new Promise((resolve) => machine.persist(resolve))) === index) return;
