@@ -4,6 +4,7 @@ import { must } from '../../src/base/pure/assert.ts';
 import { equalBytes } from '../../src/base/pure/bytes.ts';
 import type { ArchiveStatus } from '../../src/cluster/archive/archiver.ts';
 import { accessToBranch, folderOfBranch } from '../../src/cluster/archive/branches/folders.ts';
+import type { NoticeTimes } from '../../src/cluster/archive/branches/notice.ts';
 import { type BranchId, ROOT } from '../../src/cluster/archive/branches/records.ts';
 import { type Access, EncryptedStore } from '../../src/cluster/archive/encrypted-store.ts';
 import { Reader } from '../../src/cluster/archive/reader.ts';
@@ -58,6 +59,8 @@ const KEYS = ['k'.repeat(32), 'n'.repeat(32)];
  * Methods that take or give the names of objects mean those within the branch that has begun last.
  */
 export class Bucket {
+  /** For the processes that start from now on. */
+  notice: NoticeTimes = NOTICE_TIMES;
   /** The archive options of the nodes. Some runs have no archive. */
   readonly settings: ArchiveSettings;
   /** The branch that has got its first log object last. */
@@ -182,7 +185,7 @@ export class Bucket {
     const archiveKey = settings.archiveKey && this.#draw.shuffle(KEYS).join();
     const shareBytes = { bucket: this.shareBytes, directory: this.shareBytes };
     const openStore = (): ArchiveStore => this.wrap(this.#storeFor(lifetime));
-    const ports = { openStore, compress, checkMs: CHECK_MS, shareBytes, notice: NOTICE_TIMES };
+    const ports = { openStore, compress, checkMs: CHECK_MS, shareBytes, notice: this.notice };
     const service = new ArchiveService({ ...settings, archiveKey: archiveKey ?? null }, ports);
     this.#services.set(lifetime, service);
     return service;

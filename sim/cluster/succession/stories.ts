@@ -239,6 +239,8 @@ async function restoreBesideOlderOwner(model: SuccessionModel, original: Origina
 /** A restored node takes a row and stops at once. Its disk is discarded, as a container's is. */
 async function stopAfterRestore(model: SuccessionModel, original: Original): Promise<void> {
   model.replace([original.first, ...original.rest]);
+  // The takeover must outlast both the wait of a start and the usual wait of a stop.
+  model.cluster.bucket.notice = { ...NOTICE_TIMES, waitMs: 10_000 };
   for (const id of ['brief', 'next']) {
     const restored = model.newMachine(id);
     restore(restored);

@@ -155,9 +155,8 @@ export class ArchiveService {
     const given = { scheduler, catalog, losses, setBack, takeovers };
     const ended = this.#archiver.run(given, this.#stopping.signal);
     this.#running = { parts, ended };
-    // Reads wait like writes here. A restore counts as done when the node answers, and the next one
-    // would undo it until the new branch has begun.
-    if (hasRestored) await parts.node.writeBarrier.delay();
+    // Reads wait too, because the operator takes a node that answers for a finished restore.
+    if (hasRestored) await setBack.awaitBranch();
   }
 
   /** Uploads the last entries if that is quick, and ends all requests. */

@@ -164,6 +164,12 @@ export class SetBackWatch {
     }
   }
 
+  /** Call it after a restore. Waits as a write would, with a time limit that counts from now. */
+  async awaitBranch(): Promise<void> {
+    this.#waitAnew(this.#stage);
+    if (this.isAwaited) await this.#beginWait();
+  }
+
   /** Whether the cluster is known to have had all that its branch has of a group. */
   isContained(group: GroupId): boolean {
     return (this.#isCompared && !this.#isDoubted) || this.#contained.has(group);
