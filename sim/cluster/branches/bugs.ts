@@ -116,6 +116,17 @@ export const BRANCH_BUGS: Readonly<Record<string, Bug>> = {
       ],
     ],
   },
+  'branches: a new branch leaves the old key to the others': {
+    story: 'branches/key-at-fork',
+    edits: [['cluster/archive/take-over.ts', "plan.fork.reason !== 'restore'", 'false']],
+  },
+  'branches: a repeated recovery begins another run than the history has': {
+    story: 'branches/outage',
+    seed: 4000005,
+    edits: [
+      ['cluster/databases/survivor.ts', '`${base} ${index}`', '`${base} ${clock.calendar()}`'],
+    ],
+  },
   'branches: a header before a checkpoint counts as a write': {
     story: 'set-back/header',
     edits: [['cluster/archive/last-write.ts', 'entry.body.length > 0', 'true']],

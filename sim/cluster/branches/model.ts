@@ -12,6 +12,9 @@
  * 5. Without a mishap, a cluster reports nothing, also after a plain restore or recovery.
  * 6. A cluster that serves gets its writes into the archive within seconds, also a restored one
  *    and also beside a drill. `scene.ts` checks that.
+ *
+ * Without conditional uploads, a clone and its original can hide each other's newest objects until
+ * one has begun a branch. Their writes count as archived only after that.
  */
 
 import type { Problem } from '../../../src/base/pure/problems/problem.ts';
@@ -137,14 +140,18 @@ export class BranchModel {
     for (const { awaited } of this.marks) if (awaited.delete(before)) awaited.add(after);
   }
 
-  /** Judges the promises 1 and 2, and that no write leaves the archive unasked. */
-  judgeSurvey({ branches, present }: Survey): void {
+  /**
+   * Judges the promises 1 and 2, and that no write leaves the archive unasked. New writes in a
+   * `contested` branch do not count as archived yet.
+   */
+  judgeSurvey({ branches, present }: Survey, contested: BranchId | null): void {
     const kept = new Set<number>();
     for (const [branch, reading] of branches) {
       this.judgeOnePast(`the branch ${branch}`, statesOf(reading));
-      for (const id of idsIn(statesOf(reading))) kept.add(id);
+      const ids = idsIn(statesOf(reading));
+      for (const id of ids) kept.add(id);
+      for (const id of branch === contested ? [] : ids) this.#archived.add(id);
     }
-    for (const id of kept) this.#archived.add(id);
     const owed = this.owedOf(this.#archived);
     this.#expectNone('expiry', owed.difference(kept), 'no branch has the archived writes');
     if (present === null) {

@@ -1,7 +1,9 @@
 /** The everyday steps of the stories, and the moments at which the model judges. */
 
 import { must } from '../../../src/base/pure/assert.ts';
-import { ROOT } from '../../../src/cluster/archive/branches/records.ts';
+import { Archive } from '../../../src/cluster/archive/branches/archive.ts';
+import { isReadable } from '../../../src/cluster/archive/branches/read.ts';
+import { type BranchId, ROOT } from '../../../src/cluster/archive/branches/records.ts';
 import type { Draw } from '../../common/random.ts';
 import { CHECK_MS } from '../bucket.ts';
 import type { Cluster } from '../cluster.ts';
@@ -107,14 +109,23 @@ export class BranchScene implements Surroundings {
     await this.production.start();
   }
 
-  /** Restarts with a new key before the old one, and then forgets the old one. */
+  /**
+   * Restarts with a new key before the old one, and then forgets the old one. Only a restored cluster
+   * that has begun its branch with the new key may still need the old one for the others.
+   */
   async changeKey(): Promise<void> {
     const { storage } = this;
     const key = String(Math.floor(this.world.now)).padStart(32, 'k');
     if (storage.keys.length === 0) return;
+    const earlier = (await this.survey()).branches;
     storage.keys = [key, ...storage.keys];
     await this.restart();
     if (!(await this.settle())) return;
+    const { branches } = await Archive.open({ ...storage.access(), keys: [key] });
+    const own = branches.find(({ id }) => id === this.production.branch);
+    const isNewlyRestored = own?.manifest?.fork?.reason === 'restore' && !earlier.has(own.id);
+    if (isNewlyRestored && !branches.every(isReadable))
+      return this.world.count('branches: old keys kept');
     storage.keys = [key];
     await this.survey();
     this.world.count('branches: changes of the key');
@@ -141,7 +152,7 @@ export class BranchScene implements Surroundings {
     const survey = await this.reader.survey();
     const texts = [...survey.branches].map(([id, one]) => `${id}: ${textOf(statesOf(one))}`);
     this.world.note('archive', `present ${survey.present}; ${texts.join('; ')}`);
-    this.model.judgeSurvey(survey);
+    this.model.judgeSurvey(survey, this.#contestedBranch);
     return survey;
   }
 
@@ -231,6 +242,13 @@ export class BranchScene implements Surroundings {
     if (isHalted && (isEstablished || !this.model.isContested))
       this.world.violate('running', `production has halted without a cause: ${halt}`);
     return isHalted;
+  }
+
+  /** The branch that a clone shares with production, on a store without conditional uploads. */
+  get #contestedBranch(): BranchId | null {
+    const { branch } = this.production;
+    const isShared = this.side?.branch === branch && !this.side.isRestored;
+    return isShared && this.world.plan.bucket.conditions !== 'obeys' ? branch : null;
   }
 
   /** Returns whether the change was made. Otherwise the cluster has halted. */

@@ -223,6 +223,15 @@ export async function restoreInTurn(scene: BranchScene): Promise<void> {
   await scene.expire();
 }
 
+/** The key changes in the start in which a recovered cluster begins its branch. */
+export async function changeKeyAtFork(scene: BranchScene): Promise<void> {
+  await archive(scene, ALL);
+  scene.storage.fault = 'down';
+  await recover(scene, 'nothing', 'nothing');
+  await scene.changeKey();
+  await expectServing(scene);
+}
+
 /** The storage fails during the deletion of a branch, which no reader may take for damage. */
 export async function interruptDeletion(scene: BranchScene): Promise<void> {
   const { storage, world } = scene;

@@ -49,6 +49,7 @@ export class Site {
   isEstablished = false;
   /** Why a node has exited or a write was refused, or null. */
   halt: string | null = null;
+  readonly isRestored: boolean;
   readonly client: StorageClient;
   readonly #cluster: Cluster;
 
@@ -56,6 +57,7 @@ export class Site {
     const { world } = cluster;
     this.#cluster = cluster;
     this.past = past;
+    this.isRestored = origin.kind === 'new' && origin.restores !== undefined;
     this.branch = origin.kind === 'new' ? null : origin.image.branch;
     this.client = new StorageClient(world, storage, (branch) => {
       this.branch = branch;

@@ -6,6 +6,7 @@ import { type PlanChanges, type Story, variant } from '../story.ts';
 import { tellAtRandom } from './random.ts';
 import { BranchScene } from './scene.ts';
 import {
+  changeKeyAtFork,
   eraseTheProof,
   finishTheCopy,
   interruptDeletion,
@@ -65,6 +66,7 @@ export const BRANCH_STORIES: readonly Story[] = [
   storyOf('sleepers', { size: 4, tell: startWithSleepers }, TEAMS),
   storyOf('second-survivor', { size: 3, tell: turnToSecondSurvivor }),
   storyOf('two-survivors', { size: 1, tell: recoverTwoSurvivors }),
+  storyOf('key-at-fork', { size: 1, tell: changeKeyAtFork }),
   storyOf('deletion', { size: 1, tell: interruptDeletion }, EXPIRING),
   storyOf('in-turn', { size: 1, tell: restoreInTurn }, EXPIRING),
 ];

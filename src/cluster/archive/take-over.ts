@@ -98,8 +98,10 @@ export async function takeOver(parts: Parts, options: TakeOver): Promise<TakenAr
   // Only now, because a node that was replaced may have read the log while that was restarted.
   const loss = reader.damage ?? (plan === null ? lossSince(found, options.left) : null);
   if (loss !== null) onLoss(loss);
+  // A restored cluster may be a trial with a key of its own, so `BranchUpkeep` does this later.
+  const changesKey = plan === null ? old?.isFirst === false : plan.fork.reason !== 'restore';
   // The writer's own keys come last, so that an interrupted change of the key is repeated.
-  for (const other of old?.isFirst === false ? branches.filter(isBegun) : [])
+  for (const other of changesKey ? branches.filter(isBegun) : [])
     if (other.id !== id) await changeKeyOf(archive, other);
   let keys = old;
   if (keys === null || !keys.isFirst || keys.format < format || restarts) {

@@ -40,7 +40,9 @@ export async function changeKeyOf(archive: WholeArchive, branch: Branch): Promis
   if (!isReadable(branch) || branch.reader.store.keys.isFirst) return;
   const { keys: old } = branch.reader.store;
   const store = storeOfBranch(archive.store, branch.id);
-  const text = nextKeys(old, { keys: archive.keys, format: old.format }, archive.random);
+  // `branch` may have been read before `guardRoot`.
+  const format = Math.max(old.format, ARCHIVE_FORMAT.branches);
+  const text = nextKeys(old, { keys: archive.keys, format }, archive.random);
   await archive.prove();
   const name = await addKeys(new EncryptedStore(store, null), old.name, text);
   const sealed = new EncryptedStore(store, openKeys(name, text, archive.keys));
