@@ -79,6 +79,8 @@ async function eraseTheProof(site: BranchSite, { first, second }: Stages): Promi
   for (const { command } of await offersFor(site, 'shop'))
     found.push(await site.restoredBy(command));
   assert.deepEqual(found, ['1,2,3', '1,11']);
+  const [early] = await offersFor(site, 'shop', `--at=${first.time}`);
+  assert.equal(await site.restoredBy(early.command), '1');
   await checkListOfTwoPasts(site, own.id);
 
   await site.serve(`--archive-key=${NEW_KEY},${KEY}`, SHORT_RETENTION);
@@ -310,8 +312,9 @@ async function recover(site: BranchSite, ...flags: string[]): Promise<void> {
 async function offersFor(
   site: BranchSite,
   name: string,
+  ...flags: string[]
 ): Promise<{ command: string; url: string }[]> {
-  const refusal = await site.restored(name);
+  const refusal = await site.restored(name, ...flags);
   assert.match(refusal, /it has \d branches, which are different pasts/);
   const matches = refusal.matchAll(/quorlite restore .*? --from '(\S+)'/g);
   return Array.from(matches, ([command, url]) => ({ command, url }));

@@ -61,7 +61,7 @@ export function restore(
     );
   checkNoJournal(file);
   const commandFor = (url: string): string => {
-    const options = new Map(at === null ? [] : [['--at', at]]);
+    const options = new Map(at === null ? [] : [['at', at]]);
     return sh`quorlite restore ${fileOperand(file)} --db ${db} ${options} --from ${url}`;
   };
   return withArchive({ archiveKey, commandFor }, from, (archive) =>
