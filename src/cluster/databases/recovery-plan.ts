@@ -53,9 +53,8 @@ export interface ConsistentState {
   readonly sum: number;
   /** False for a volume whose folder is still being moved in, and so names no file yet. */
   readonly isMovedIn: boolean;
-  /** Where the node's log of the first state ends, and how far that is known to be committed. */
+  /** Where the node's log of the first state ends. */
   readonly end: LogPoint;
-  readonly committed: LogPoint;
 }
 
 /** What the node has of a subject. */
@@ -81,8 +80,6 @@ export interface ArchiveChoice extends Subject {
   readonly states: readonly GroupState[];
   /** Why that state is not the last one, or null. */
   readonly warning: string | null;
-  /** Whether the node has entries that the cluster has never committed. */
-  readonly hasUncommitted: boolean;
   /** Set if neither side is known to follow the other. The past not taken gets this name. */
   readonly otherPast: string | null;
   readonly source: Side | 'undecided';

@@ -158,18 +158,9 @@ class Comparer {
     let pasts: Pasts = lineage === subject.lineage && !hasDropped ? 'one' : 'two';
     if (own !== null && pasts === 'one') pasts = await this.#pastsOf(own, offer);
     const lineages = { lineage, archivedLineage: subject.lineage };
-    const choice = {
-      ...subject,
-      ...lineages,
-      change,
-      clockMs,
-      states,
-      warning,
-      hasUncommitted: pasts === 'uncommitted',
-    };
-    if ((own === null && !hasDropped) || pasts !== 'two') {
-      const isLater =
-        own === null || offer.follows(pasts === 'one' ? own : withoutUncommitted(own));
+    const choice = { ...subject, ...lineages, change, clockMs, states, warning };
+    if ((own === null && !hasDropped) || pasts === 'one') {
+      const isLater = own === null || offer.follows(own);
       return isLater ? { ...choice, otherPast: null, source: 'archive' } : null;
     }
     const { all, byName } = this.#sides.preference;
@@ -282,12 +273,4 @@ function hasLaterFile(archived: FileState<Keyed> | undefined, own: GroupState): 
 
 function groupStateOf({ group, index }: FileState<Keyed>): GroupState {
   return { group: groupOf(group.key), index };
-}
-
-function withoutUncommitted(own: ConsistentState): ConsistentState {
-  const [root, ...files] = own.states;
-  return {
-    ...own,
-    states: [{ ...root, index: Math.min(root.index, own.committed.index) }, ...files],
-  };
 }

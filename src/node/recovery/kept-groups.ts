@@ -108,11 +108,6 @@ export class KeptGroups {
     return this.survivor.unfinished?.jumps[id]?.[0] ?? Infinity;
   }
 
-  /** Returns the last entry of a group's own log that the node knows to be committed. */
-  commitOf({ id }: DatabaseRecord): Index {
-    return this.survivor.examined.storage.restored(id)?.commit ?? 0;
-  }
-
   /** A damaged checkpoint has no line. */
   async open(record: DatabaseRecord): Promise<OpenedGroup> {
     const { id: group } = record;

@@ -11,6 +11,7 @@ import type { DatabaseRecord } from '../../cluster/catalog/records.ts';
 import { volumeOf } from '../../cluster/catalog/volume-rules.ts';
 import type {
   ConsistentState,
+  LogPoint,
   OwnState,
   OwnSubject,
 } from '../../cluster/databases/recovery-plan.ts';
@@ -94,7 +95,7 @@ class SubjectFinder {
             states: [ownStateOf(found, null, false)],
             clockMs,
             ...NO_VOLUME,
-            ...this.#endsOf(found),
+            end: this.#endOf(found),
           };
       }
     }
@@ -142,7 +143,7 @@ class SubjectFinder {
       // The examination does not see a snapshot whose installation a crash has interrupted.
       clockMs: Math.max(examinedMs, found.line.checkpoint.clockMs),
       ...NO_VOLUME,
-      ...this.#endsOf(found),
+      end: this.#endOf(found),
     };
   }
 
@@ -164,15 +165,12 @@ class SubjectFinder {
       own(metadata, null),
       ...files.entries().map(([token, file]) => own(file, token)),
     ] as const;
-    return { states, ...facts, ...this.#endsOf(metadata) };
+    return { states, ...facts, end: this.#endOf(metadata) };
   }
 
-  #endsOf({ record, line }: LineState): Pick<ConsistentState, 'end' | 'committed'> {
+  #endOf({ record, line }: LineState): LogPoint {
     const last = line.pointAt(line.last) ?? line.checkpoint;
-    const end = line.pointAt(Math.min(line.last, this.#kept.endBeforeJumpOf(record))) ?? last;
-    const commit = Math.max(this.#kept.commitOf(record), line.checkpoint.index);
-    const isCertain = this.#hasAll || !line.isLiving || commit >= end.index;
-    return { end, committed: (isCertain ? null : line.pointAt(commit)) ?? end };
+    return line.pointAt(Math.min(line.last, this.#kept.endBeforeJumpOf(record))) ?? last;
   }
 
   async #copyEarlier({ metadata, files }: FoundVolume): Promise<boolean> {

@@ -19,10 +19,10 @@ import { FIRST_DIGEST } from '../../database/state/entry.ts';
 import { contains } from '../../database/state/runs.ts';
 
 /**
- * With `uncommitted`, the node's log has gone another way only after the last entry that the node
- * knew to be committed, as that of a deposed leader does. `two` includes the case of no proof.
+ * `two` includes the case of no proof. It also includes a node whose last entries were never
+ * committed, because a node cannot tell those from acknowledged ones whose commit it has missed.
  */
-export type Pasts = 'one' | 'uncommitted' | 'two';
+export type Pasts = 'one' | 'two';
 
 /**
  * Compares the log of a database, or of a volume's metadata. `offered` is the group of the
@@ -33,7 +33,7 @@ export async function pastsOf(
   { survived, hasState }: ComparedNode,
   { own, offered }: { readonly own: ConsistentState; readonly offered: GroupId },
 ): Promise<Pasts> {
-  const { end, committed } = own;
+  const { end } = own;
   const [{ group }] = own.states;
   // An earlier recovery has made the group, without what the archive has.
   if (group > survived.newestId) return 'two';
@@ -51,14 +51,9 @@ export async function pastsOf(
     return isProven ? 'one' : 'two';
   }
   if (archivedEnd.digest === end.digest || hasState(group, archivedEnd)) return 'one';
-  const passes = (point: LogPoint): Promise<boolean | null> =>
-    passesThrough(reader, { key, archived }, point).catch(nullIf('corrupt'));
-  const passesEnd = await passes(end);
+  const passesEnd = await passesThrough(reader, { key, archived }, end).catch(nullIf('corrupt'));
   if (passesEnd === true) return 'one';
-  // The logs must be seen to differ. A first start without history no longer has the node's.
-  const differs = archivedEnd.index < end.index ? hasState(group, end) : passesEnd === false;
-  if (!differs || committed.index >= end.index) return 'two';
-  return (await passes(committed)) === true ? 'uncommitted' : 'two';
+  return 'two';
 }
 
 /** Whether the node has gone on since an earlier recovery, which did without the archive. */

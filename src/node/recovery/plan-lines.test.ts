@@ -25,7 +25,6 @@ const CHOICE: ArchiveChoice = {
   clockMs: 2000,
   states: [{ group: 2, index: 20 }],
   warning: null,
-  hasUncommitted: false,
   otherPast: null,
   source: 'archive',
 };
@@ -111,15 +110,9 @@ const CASES: Readonly<Record<string, readonly [RecoveryPlan, Expected]>> = {
   'later writes in the archive': [chosen({}), ['from archive', ARCHIVE_TIME, '2.20']],
   'a database that only the archive has': [chosen({}, []), ['from archive', ARCHIVE_TIME, '2.20']],
   'a drop in the archive': [chosen({ change: 'drop', states: [] }), ['dropped', ARCHIVE_TIME, '']],
-  'a deposed leader beside an incomplete archive': [
-    chosen({ hasUncommitted: true, warning: 'a gap' }),
-    [
-      'from archive',
-      ARCHIVE_TIME,
-      '2.20',
-      'writes of this node that it has never seen committed',
-      'later changes, which the archive has only in part',
-    ],
+  'an incomplete archive': [
+    chosen({ warning: 'a gap' }),
+    ['from archive', ARCHIVE_TIME, '2.20', 'later changes, which the archive has only in part'],
   ],
   'two pasts without a choice': [
     chosen({ otherPast: 'other', source: 'undecided' }),

@@ -99,7 +99,6 @@ function chosenLineOf(choice: ArchiveChoice, own: PlanLine | null): PlanLine {
   }
   const givenUp = [
     ...(otherPast === null ? [] : [ofNode + (own === null ? '' : kept)]),
-    ...(choice.hasUncommitted ? ['writes of this node that it has never seen committed'] : []),
     ...(warning === null ? [] : ['later changes, which the archive has only in part']),
   ];
   return {

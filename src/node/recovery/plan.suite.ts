@@ -37,6 +37,5 @@ export function stateOf(first: Partial<OwnState>, ...files: Partial<OwnState>[])
     sum: 0,
     isMovedIn: true,
     end,
-    committed: end,
   };
 }
