@@ -33,6 +33,8 @@ type RecoverFlags = {
   readonly prefer?: Side;
   readonly preferByName?: Preference['byName'];
   readonly isDryRun?: boolean;
+  /** Interrupts every attempt, each one so much later than the last. Default: some, at random. */
+  readonly interruptionStepMs?: number | null;
   /** Gets each plan that the command prints. */
   readonly onPlan?: (plan: RecoveryPlan) => void;
 };
@@ -111,9 +113,11 @@ export async function runRecover(
 ): Promise<string | null> {
   let refusal = null as string | null;
   const draw = world.drawFor(`recover ${world.now}`);
-  for (let isDone = false; !isDone;) {
+  const { interruptionStepMs: stepMs = null } = flags;
+  for (let isDone = false, attempt = 1; !isDone; attempt++) {
     const lifetime = world.newLifetime(machine.number);
-    const patienceMs = draw.percent(40) ? draw.exponential(100) : 60_000;
+    const drawnMs = draw.percent(40) ? draw.exponential(100) : 60_000;
+    const patienceMs = stepMs === null ? drawnMs : attempt * stepMs;
     const ended = command(machine, lifetime, flags).then((text) => {
       refusal = text;
       return world.sleep(lifetime.time - world.now);

@@ -121,11 +121,14 @@ export const BRANCH_BUGS: Readonly<Record<string, Bug>> = {
     edits: [['cluster/archive/take-over.ts', "plan.fork.reason !== 'restore'", 'false']],
   },
   'branches: a repeated recovery begins another run than the history has': {
-    story: 'branches/outage',
-    seed: 4000005,
+    story: 'branches/repeated-recovery',
     edits: [
       ['cluster/databases/survivor.ts', '`${base} ${index}`', '`${base} ${clock.calendar()}`'],
     ],
+  },
+  'branches: the last write after a set-back gives way to the archive': {
+    story: 'branches/one-write',
+    edits: [['node/recovery/pasts.ts', 'passesEnd === true', 'true']],
   },
   'branches: a header before a checkpoint counts as a write': {
     story: 'set-back/header',

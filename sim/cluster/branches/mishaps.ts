@@ -116,12 +116,13 @@ export async function recover(
 }
 
 async function tryToRecover(
-  { world, storage, production }: BranchScene,
+  { world, storage, production, interruptionStepMs }: BranchScene,
   choice: RecoverChoice,
   branch: BranchId | null,
 ): Promise<string | null> {
   const refusal = await runRecover(world, production.first, {
     purpose: 'replace',
+    interruptionStepMs,
     acceptsLoss: choice === 'accept loss',
     archive: storage.fault === 'down' ? null : storage.access(branch),
     ...((choice === 'node' || choice === 'archive') && { prefer: choice }),

@@ -36,6 +36,8 @@ export class BranchScene implements Surroundings {
   production: Site;
   /** A clone or a drill that runs beside production. */
   side: Site | null = null;
+  /** As in `runRecover`. */
+  interruptionStepMs: number | null = null;
   #machines = 0;
 
   constructor(cluster: Cluster, size: number) {
@@ -110,8 +112,8 @@ export class BranchScene implements Surroundings {
   }
 
   /**
-   * Restarts with a new key before the old one, and then forgets the old one. Only a restored cluster
-   * that has begun its branch with the new key may still need the old one for the others.
+   * Restarts with a new key before the old one, and then forgets the old one. Only a restored
+   * cluster that has begun its branch with the new key may still need the old one for the others.
    */
   async changeKey(): Promise<void> {
     const { storage } = this;

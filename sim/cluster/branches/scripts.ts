@@ -40,6 +40,12 @@ export async function recoverInOutage(scene: BranchScene): Promise<void> {
   await expectServing(scene);
 }
 
+/** The same, but the power fails at each step of the recovery in turn. */
+export async function repeatTheRecovery(scene: BranchScene): Promise<void> {
+  scene.interruptionStepMs = 0.5;
+  await recoverInOutage(scene);
+}
+
 /**
  * The operator prefers the past of a set-back node to that of its own cluster, or of a restored
  * one. No time may give the rejected past instead.
@@ -56,6 +62,21 @@ export async function preferTheNode(scene: BranchScene, rival: 'own' | 'restored
   scene.production.crash('power');
   scene.storage.fault = null;
   await recover(scene, 'nothing', 'node');
+  await expectServing(scene);
+}
+
+/** A set-back cluster takes one write to each database. A follower may not know of its commit. */
+export async function recoverAfterOneWrite(scene: BranchScene): Promise<void> {
+  await archive(scene, ALL);
+  const image = scene.production.takeImage();
+  await archive(scene, ALL);
+  scene.storage.fault = 'down';
+  await setBack(scene, image);
+  await scene.write(['main', PADDED]);
+  await scene.world.sleep(300);
+  scene.production.crash('power');
+  scene.storage.fault = null;
+  await recover(scene, 'nothing', 'archive');
   await expectServing(scene);
 }
 

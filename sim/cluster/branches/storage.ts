@@ -8,6 +8,7 @@ import { type BranchId, ROOT } from '../../../src/cluster/archive/branches/recor
 import type { Access } from '../../../src/cluster/archive/encrypted-store.ts';
 import { ArchiveService, type ArchiveSettings } from '../../../src/cluster/archive/service.ts';
 import type { ArchiveStore } from '../../../src/cluster/archive/store.ts';
+import { contentOf } from '../../../src/cluster/objects/object-store.ts';
 import type { Lifetime } from '../../common/lifetime.ts';
 import type { Draw } from '../../common/random.ts';
 import { Bucket, CHECK_MS } from '../bucket.ts';
@@ -73,7 +74,8 @@ export class Storage {
       await store.remove(path);
     }
     return async () => {
-      for (const [path, bytes] of withheld) if (bytes !== null) await store.create(path, bytes);
+      for (const [path, bytes] of withheld)
+        if (bytes !== null) await store.put(path, contentOf(bytes));
     };
   }
 

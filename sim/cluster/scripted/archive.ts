@@ -248,8 +248,13 @@ export async function recoverAfterOutage(steps: ScriptSteps): Promise<void> {
   await endStates(steps);
   await recover(cluster, first);
   bucket.isReadOnly = false;
-  await steps.pause(10_000);
-  if (bucket.branch === ROOT) world.violate('archive', 'the recovered cluster has no branch');
+  // The root expires soon after the branch has begun, and the moment with it.
+  const lack = await world.eventually(10_000, async () =>
+    (await bucket.read()).manifest.fork === undefined
+      ? 'the recovered cluster has no branch'
+      : null,
+  );
+  world.violate('archive', lack);
   for (const name of ['main', SHARED]) {
     const reader = await openArchive(bucket.access, { moment, name });
     const restore = async (): Promise<string> =>
