@@ -1,7 +1,7 @@
 /**
  * Each state of a database says by itself which states it contains, without history or a clock.
  *
- * A *run* is a stretch of one log with a random id. A leader continues a run only from the very
+ * A *run* is a stretch of one log with a unique id. A leader continues a run only from the very
  * entry that its process wrote last, and otherwise begins a new one. Memory does not survive a
  * set-back of the disks, so two pasts never give one run different entries.
  *
