@@ -1,10 +1,10 @@
 /** Options of V8 that save CPU time in processes that run many tests. */
 
 /**
- * Each instance of SQLite has 8 MiB outside the heap. Without this flag, Node 24 marks the whole
+ * Each instance of SQLite has 8 MiB outside the heap. Without this flag, V8 marks the whole
  * heap after every few instances. A V8 that lacks the flag would refuse to start.
  */
-const FEWER_COLLECTIONS = process.versions.v8.startsWith('13.6.')
+const FEWER_COLLECTIONS = /^(?:13\.6|14\.6)\./.test(process.versions.v8)
   ? ['--external-memory-accounted-in-global-limit']
   : [];
 

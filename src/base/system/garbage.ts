@@ -41,13 +41,13 @@ export function collectYoungBuffers(): void {
 }
 
 /**
- * Gives the buffers of all threads a limit of their own. Node 24 otherwise counts them against the
+ * Gives the buffers of all threads a limit of their own. V8 otherwise counts them against the
  * limit of the small heap, and collects that after every few large writes. The process must then
  * itself collect the buffers that die in the old generation.
  */
 export function countBuffersApart(): void {
   // A V8 that lacks the flag would print an error.
-  if (process.versions.v8.startsWith('13.6.'))
+  if (/^(?:13\.6|14\.6)\./.test(process.versions.v8))
     v8.setFlagsFromString('--external-memory-accounted-in-global-limit');
 }
 

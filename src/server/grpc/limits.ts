@@ -6,6 +6,7 @@
  */
 
 import type { ServerHttp2Stream } from 'node:http2';
+import { setImmediate } from 'node:timers';
 
 import { ServerInterceptingCall, type ServerInterceptor, status } from '@grpc/grpc-js';
 
@@ -66,7 +67,8 @@ export function limitCalls({ callsMax, arriving, unread }: CallLimits): ServerIn
       if (hasBegun) stream.destroy();
       else {
         refuse('too many large messages are arriving at once');
-        stream.close();
+        // Node 26 drops a status that is still unsent when its stream closes.
+        setImmediate(() => stream.close());
       }
     });
     const response = reservationOf(stream, unread);
