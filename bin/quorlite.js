@@ -9,7 +9,7 @@ const built = new URL('../dist/cli/main.js', import.meta.url);
 const source = new URL('../src/cli/main.ts', import.meta.url);
 // A checkout runs the TypeScript sources, so it needs a newer Node than the published package.
 const isCheckout = fs.existsSync(source);
-const needed = isCheckout ? [24, 0] : [22, 15];
+const needed = isCheckout ? [26, 0] : [22, 15];
 const [major, minor] = process.versions.node.split('.').map(Number);
 
 if (!isCheckout && !fs.existsSync(built)) {
@@ -23,9 +23,9 @@ if (!isCheckout && !fs.existsSync(built)) {
   fail(
     `quorlite needs Node ${needed.join('.')} or newer; this is Node ${process.versions.node} ` +
       `(${process.execPath}).\n` +
-      '- Install Node 24, for example from https://nodejs.org/.\n' +
+      '- Install Node 26, for example from https://nodejs.org/.\n' +
       '- Or, in a Git checkout, run `npm ci` once, then `npx quorlite ...` or `npm run ...`. ' +
-      'These commands use the Node 24 that `npm ci` installs.',
+      'These commands use the Node 26 that `npm ci` installs.',
   );
 }
 

@@ -23,7 +23,7 @@ jobs:
         shard: [1, 2, 3, 4]
     # The tests need Debian's packages, and root for namespaces and mounts.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v5

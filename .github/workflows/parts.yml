@@ -32,7 +32,7 @@ jobs:
           - { name: report, parts: report }
     # The tests need Debian's packages, and root for namespaces and mounts.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v5

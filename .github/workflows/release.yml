@@ -32,7 +32,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
       # With the committed results, the parts would not run, and would leave no image to publish.
       - run: truncate -s 0 scripts/release/results.jsonl
       - run: npm run release -- version
@@ -71,7 +71,7 @@ jobs:
       - run: mv npm/* packages/* oci/* .
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
       # This comes first, so that nothing is public if npm refuses. npm accepts each version only
       # once, so a repeated run checks that the published package is this one.
       - name: Publish the package

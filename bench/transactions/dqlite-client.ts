@@ -35,7 +35,7 @@ export class DqliteClient implements SqlClient {
 
   constructor(socket: Socket) {
     this.#socket = socket;
-    socket.on('data', (bytes) => this.#take(bytes));
+    socket.on('data', (bytes: Buffer) => this.#take(bytes));
     socket.on('error', (error) => this.#fail(error));
     socket.on('close', () => this.#fail(new Error('dqlite closed the connection')));
     socket.write(words(VERSION));

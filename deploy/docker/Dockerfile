@@ -1,5 +1,5 @@
 # From the root of the repository: docker build -f deploy/docker/Dockerfile -t quorlite:local .
-FROM node:24-bookworm-slim AS build
+FROM node:26-bookworm-slim AS build
 WORKDIR /build
 COPY package.json package-lock.json ./
 COPY scripts/node scripts/node
@@ -8,7 +8,7 @@ COPY . .
 # Keep only the built package, with its dependencies and the packages for NATS and OpenTelemetry.
 RUN npm run build && node scripts/standalone.ts /build/package
 
-FROM node:24-bookworm-slim
+FROM node:26-bookworm-slim
 COPY --from=build /build/package /opt/quorlite
 RUN ln -s /opt/quorlite/bin/quorlite.js /usr/local/bin/quorlite \
   && install -D -m 644 -t /usr/share/doc/quorlite /opt/quorlite/THIRD-PARTY-NOTICES \

@@ -38,5 +38,5 @@ async function runSeeds(assignment: SoakAssignment): Promise<void> {
       process.send?.(result, resolve);
     });
   }
-  process.disconnect();
+  process.disconnect?.();
 }

@@ -13,7 +13,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { inspect } from 'node:util';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { type GiveUp, shortenBudgets } from '../../sim/common/budgets.ts';
 import { below, type Random, Sfc32 } from '../../src/base/pure/prng.ts';
@@ -88,7 +88,7 @@ test('random requests give the results of SQLite on every thread, node and leade
   const comparison = new Comparison(cluster, reference);
   const step = fc.noShrink(fc.noBias(fc.nat())).map((seed) => stepOf(new Sfc32(seed, 0)));
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: STEPS_MAX, size: 'max' }), (steps) =>
+    fc.property(fc.array(step, { maxLength: STEPS_MAX, size: 'max' }), (steps) =>
       comparison.run(steps),
     ),
     {

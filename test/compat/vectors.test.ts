@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { type LibsqlClient, toLibsql } from '../../src/sdk/libsql/index.ts';
 import { LibraryCluster } from '../library/nodes.ts';
@@ -57,7 +57,7 @@ test(
       .chain((length) =>
         fc.array(fc.tuple(EXACT, DECIMAL), { minLength: length, maxLength: length }),
       );
-    for (const sample of fc.sample(pairs, { seed: 35, numRuns: 60 })) {
+    for (const sample of await fc.sample(pairs, { seed: 35, numRuns: 60 })) {
       const texts = [0, 1].map((side) => JSON.stringify(sample.map((pair) => pair[side])));
       for (const [side, sources] of [TYPES, ['32', '8', '1bit']].entries()) {
         const list = conversions(sources);

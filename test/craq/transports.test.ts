@@ -42,7 +42,7 @@ for (const transport of ['grpc', 'websocket'] as const)
         // A member that stalls is removed, and returns as the tail.
         const { order: now } = await kv.status();
         const isThere = now.indexOf(address) === order.indexOf(address);
-        return (isDeepStrictEqual(now.toSorted(), order.toSorted()) && isThere) || null;
+        return (isDeepStrictEqual(now.toSorted(), order.map(String).toSorted()) && isThere) || null;
       });
       await kv.write(address, LARGE);
       assert.deepEqual((await kv.read(a)).value, LARGE);

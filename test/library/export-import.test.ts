@@ -8,7 +8,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, mock, test } from 'node:test';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { fileOf } from '../../console/api/export.ts';
 import { isBytes } from '../../src/base/pure/realms.ts';
@@ -193,7 +193,7 @@ const usualTables = tables((meant) => meant, TYPES.length);
 const settings = { seed, numRuns, endOnFailure: true };
 
 test('with --exact, any values come back, in an equal table and in a new one', async () => {
-  const property = fc.asyncProperty(anyTables, async ({ types, rows }) => {
+  const property = fc.property(anyTables, async ({ types, rows }) => {
     const definition = await create(types, rows);
     const expected = await rowsOf('source');
     for (const [name, exported] of Object.entries(EXACT)) {
@@ -206,7 +206,7 @@ test('with --exact, any values come back, in an equal table and in a new one', a
 });
 
 test('without options, the values that each type is meant for come back', async () => {
-  const property = fc.asyncProperty(usualTables, async ({ types, rows }) => {
+  const property = fc.property(usualTables, async ({ types, rows }) => {
     const definition = await create(types, rows);
     const expected = await rowsOf('source');
     for (const [name, exported] of Object.entries({ ...EXACT, ...FOR_SPREADSHEETS })) {
@@ -218,7 +218,7 @@ test('without options, the values that each type is meant for come back', async 
 });
 
 test('without options, other values come back, or the import names its guess', async () => {
-  const property = fc.asyncProperty(anyTables, async ({ types, rows }) => {
+  const property = fc.property(anyTables, async ({ types, rows }) => {
     const definition = await create(types, rows);
     const expected = await rowsOf('source');
     for (const [name, exported] of Object.entries({ ...EXACT, ...FOR_SPREADSHEETS })) {
@@ -234,7 +234,7 @@ test('without options, other values come back, or the import names its guess', a
 });
 
 test('any values come back from the mode insert and from a dump', async () => {
-  const property = fc.asyncProperty(anyTables, async ({ types, rows }) => {
+  const property = fc.property(anyTables, async ({ types, rows }) => {
     const definition = await create(types, rows);
     const expected = await rowsOf('source');
     await hrana('DROP TABLE IF EXISTS copy', definition);

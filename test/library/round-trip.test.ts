@@ -10,7 +10,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { after, test } from 'node:test';
 import { zstdCompressSync } from 'node:zlib';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { Client } from '../../src/cli/shell/client.ts';
 import { COMMANDS } from '../../src/cli/shell/commands/all.ts';
@@ -164,7 +164,7 @@ async function described(from: Quorlite, showsBytes: boolean): Promise<unknown> 
 
 test('a database survives its conversion, each backup format and each way in', async () => {
   let trip = 0;
-  for (const [round, content] of fc.sample(CONTENT, { numRuns: ROUNDS, seed }).entries()) {
+  for (const [round, content] of (await fc.sample(CONTENT, { numRuns: ROUNDS, seed })).entries()) {
     const showsBytes = ENCODINGS[round % ENCODINGS.length] === 'UTF-8';
     let file = join(folder, `${round}.db`);
     write(file, content, round);
@@ -184,7 +184,7 @@ test('a database survives its conversion, each backup format and each way in', a
 });
 
 test('a new cluster starts from a compressed dump', async () => {
-  const [content] = fc.sample(CONTENT, { numRuns: 1, seed }) as [Content];
+  const [content] = (await fc.sample(CONTENT, { numRuns: 1, seed })) as [Content];
   write(join(folder, 'first.db'), content, 0);
   await db.databases.load('first', join(folder, 'first.db'));
   await db.database('first').backup(join(folder, 'first.gz'), { format: 'sql', compress: true });

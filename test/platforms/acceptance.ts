@@ -23,7 +23,7 @@ const STORIES = {
 };
 
 /** The version of Node that runs on each system. */
-const NODES = { 'debian-12': 'oldest', 'debian-13': 'newest', busybox: 'usual' } as const;
+const NODES = { 'debian-12': 'oldest', 'debian-13': 'previous', busybox: 'usual' } as const;
 
 /** Declares a story on one platform, as the test of `file`. */
 export async function testPlatform(

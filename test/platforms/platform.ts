@@ -18,7 +18,7 @@ export const DOWNLOADS = join(homedir(), '.cache/quorlite/platforms');
 
 /** A version of Node, and a set of system programs. */
 export interface PlatformChoice {
-  readonly node: 'oldest' | 'usual' | 'newest';
+  readonly node: 'oldest' | 'previous' | 'usual';
   readonly system: 'debian-12' | 'debian-13' | 'busybox';
 }
 

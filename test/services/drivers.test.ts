@@ -20,16 +20,20 @@ assert.ok(
 );
 const Original: typeof Database = createRequire(join(FOLDER, 'package.json'))('better-sqlite3');
 
-function compare(logs: boolean, options: Parameters<typeof comparePlayers>[1]): void {
-  comparePlayers([() => playerOf(Original, logs), () => playerOf(Database, logs)], options);
+function compare(logs: boolean, options: Parameters<typeof comparePlayers>[1]): Promise<void> {
+  return comparePlayers([() => playerOf(Original, logs), () => playerOf(Database, logs)], options);
 }
 
-test('random programs give what they give with better-sqlite3', () => {
-  compare(false, { kinds: KINDS, statements: [...STATEMENTS, ...OWN_STATEMENTS], runs: 1000 });
+test('random programs give what they give with better-sqlite3', async () => {
+  await compare(false, {
+    kinds: KINDS,
+    statements: [...STATEMENTS, ...OWN_STATEMENTS],
+    runs: 1000,
+  });
 });
 
-test('random programs log what they log with better-sqlite3', () => {
-  compare(true, { kinds: KINDS, statements: STATEMENTS, runs: 500 });
+test('random programs log what they log with better-sqlite3', async () => {
+  await compare(true, { kinds: KINDS, statements: STATEMENTS, runs: 500 });
 });
 
 test('programs that are typed for the originals compile with the built types', () => {

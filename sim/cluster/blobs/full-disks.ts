@@ -163,8 +163,9 @@ export async function compactOldFiles(scene: BlobScene): Promise<void> {
       (await node.application.share()).volumes.compactions.advance(VOLUME),
     );
   const active = await scene.active();
+  const passive = await scene.passive();
   await Promise.all([
-    advance(await scene.passive()),
+    advance(passive),
     world.sleep(draw.below(30)).then(() => scene.run(append('one', 5000), resize('two', 135_000))),
     world
       .sleep(draw.below(150))

@@ -115,7 +115,7 @@ export class RecoveryModel {
       const kind = places.length > 0 ? `its state ${places.at(-1)}` : 'a state that it never had';
       yield (
         `${subject} has ${kind}, and ${safe} of ${all.length} was safe. ` +
-          `Reported: ${about(subject)}. Found: ${textOf(found)}`
+        `Reported: ${about(subject)}. Found: ${textOf(found)}`
       );
     }
     for (const restore of this.#restores.splice(0)) {

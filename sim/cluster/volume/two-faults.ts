@@ -79,7 +79,8 @@ async function failTwice(steps: ScriptSteps): Promise<void> {
   await parts.untilActive();
   for (let left = 2; left > 0; left--) {
     const first = await beginFault(parts, ANY);
-    await Promise.all([first.repaired, (await beginFault(parts, ANY)).repaired]);
+    const second = await beginFault(parts, ANY);
+    await Promise.all([first.repaired, second.repaired]);
     await steps.world.sleep(steps.draw.pick([0, 500, 3000]));
   }
 }

@@ -63,7 +63,7 @@ export class Authority {
 
   issue(options: CertificateOptions): Issued {
     const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
-    const key = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
+    const key = privateKey.export({ type: 'pkcs8', format: 'pem' });
     return { cert: this.#certificate(options, publicKey, false), key };
   }
 

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { ByteReader, ByteWriter, decodeText, encodeText, equalBytes } from './bytes.ts';
 
-test('ByteReader reads back whatever ByteWriter wrote', () => {
+test('ByteReader reads back whatever ByteWriter wrote', async () => {
   const property = fc.property(
     fc.record({
       whole: fc.maxSafeNat(),
@@ -37,10 +37,10 @@ test('ByteReader reads back whatever ByteWriter wrote', () => {
       assert.equal(reader.failed, false);
     },
   );
-  fc.assert(property, { numRuns: 300, seed: 1 });
+  await fc.assert(property, { numRuns: 300, seed: 1 });
 });
 
-test('ByteReader never throws on arbitrary bytes and reports truncated input', () => {
+test('ByteReader never throws on arbitrary bytes and reports truncated input', async () => {
   const property = fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
     const reader = new ByteReader(bytes);
     reader.text();
@@ -50,7 +50,7 @@ test('ByteReader never throws on arbitrary bytes and reports truncated input', (
     assert.equal(reader.failed, true);
     assert.equal(reader.u32(), 0);
   });
-  fc.assert(property, { numRuns: 300, seed: 2 });
+  await fc.assert(property, { numRuns: 300, seed: 2 });
 });
 
 test('varint() refuses an encoding beyond the safe integers', () => {

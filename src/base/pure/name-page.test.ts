@@ -1,18 +1,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { matcherOf, pageOf } from './name-page.ts';
 
-test('matcherOf() agrees with a regular expression', () => {
+test('matcherOf() agrees with a regular expression', async () => {
   const textOf = (...units: string[]) =>
     fc.string({ unit: fc.constantFrom(...units), minLength: 1, maxLength: 6 });
   const agrees = (pattern: string, name: string): boolean => {
     const source = pattern.replaceAll('.', '\\.').replaceAll('*', '.*');
     return matcherOf(pattern)(name) === new RegExp(`^${source}$`).test(name);
   };
-  fc.assert(fc.property(textOf('a', '.', '*'), textOf('a', '.'), agrees), { numRuns: 2000 });
+  await fc.assert(fc.property(textOf('a', '.', '*'), textOf('a', '.'), agrees), { numRuns: 2000 });
 });
 
 test('matcherOf() refuses what is no pattern', () => {
@@ -20,7 +20,7 @@ test('matcherOf() refuses what is no pattern', () => {
     assert.throws(() => matcherOf(pattern), { code: 'invalid-request', message: /tenant-\*/ });
 });
 
-test('pageOf() puts each name on one page, and each absent name in the range of one', () => {
+test('pageOf() puts each name on one page, and each absent name in the range of one', async () => {
   const name = fc.string({
     unit: fc.constantFrom('a', 'b', 'ｚ', '𠀀'),
     minLength: 1,
@@ -38,5 +38,5 @@ test('pageOf() puts each name on one page, and each absent name in the range of 
     assert.equal(pages.length, Math.max(1, Math.ceil(all.length / limit)));
     assert.equal(pages.filter(({ covers }) => covers(absent)).length, 1);
   };
-  fc.assert(fc.property(lists, name, fc.integer({ min: 1, max: 4 }), check));
+  await fc.assert(fc.property(lists, name, fc.integer({ min: 1, max: 4 }), check));
 });

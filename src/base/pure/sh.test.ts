@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { fileOperand, sh } from './sh.ts';
 import { hasControls } from './visible.ts';
@@ -29,9 +29,9 @@ test('fileOperand() spells a path that could mean something else', () => {
   assert.equal(fileOperand('a/-b'), 'a/-b');
 });
 
-test('a shell reads each value of sh as it was, and a terminal can show the command', () => {
+test('a shell reads each value of sh as it was, and a terminal can show the command', async () => {
   const unit = fc.constantFrom(...Array.from('a7é😀 \'"\\$`;&|<>()*?[]{},~#!=-\n\t\x1b\x9b\u202e'));
-  const values = fc.sample(fc.string({ unit }), { numRuns: 300, seed: 1 });
+  const values = await fc.sample(fc.string({ unit }), { numRuns: 300, seed: 1 });
   const commands = values.map((one) => sh`show --a ${one} 'b${one}' "c${one}"`);
   assert.deepEqual(commands.filter(hasControls), []);
   const script = [String.raw`show() { shift; printf '%s\0' "$@"; }`, ...commands].join('\n');

@@ -12,6 +12,6 @@ export function checkNodeVersion(): void {
   throw new QuorliteError(
     'configuration',
     `Cannot open the database: quorlite needs Node 22.15 or newer, and this is Node ` +
-      `${process.versions.node}. Install Node 24, for example from https://nodejs.org/`,
+      `${process.versions.node}. Install Node 26, for example from https://nodejs.org/`,
   );
 }

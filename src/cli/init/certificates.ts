@@ -34,6 +34,7 @@ const COMMON_NAME = '2.5.4.3';
 /** Returns a new private key in PEM. */
 export function generateKey(): string {
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+  // oxlint-disable-next-line typescript/no-unnecessary-type-conversion -- for the types of Node 22
   return privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
 }
 

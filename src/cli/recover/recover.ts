@@ -105,8 +105,9 @@ async function examine(survivor: Survivor, options: Options, isInstalled: boolea
     return { ...survivor, others: [], archive: { kind: 'none' }, decision, planned };
   }
   const { own, isBareWitness } = survivor;
+  const credentials = await withPassword(options);
   const [others, archive] = await Promise.all([
-    askOthers(own, await withPassword(options)),
+    askOthers(own, credentials),
     checkArchive(survivor, planner, options),
   ]);
   const planned = archive.kind === 'compared' ? archive.planned : planner.alone;

@@ -206,7 +206,7 @@ export class S3Client {
     const path = name.split('/').map(encodeURIComponent).join('/');
     const url = `${bucketUrlOf(this.#place, endpoint)}/${path}${query}`;
     // A large body is hashed on another thread.
-    const hash = await webcrypto.subtle.digest('SHA-256', body);
+    const hash = await webcrypto.subtle.digest('SHA-256', body as Uint8Array<ArrayBuffer>);
     const headers = {
       ...request.headers,
       'x-amz-content-sha256': Buffer.from(hash).toString('hex'),

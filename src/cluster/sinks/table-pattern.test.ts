@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { recordingLogger } from '../../base/pure/logger.suite.ts';
 import { Pattern } from '../../base/pure/regexp.ts';
@@ -63,7 +63,7 @@ async function deliver(match: string, names: readonly string[]): Promise<Outcome
   return { sent, transactions, error, index: delivery.status.index };
 }
 
-test("a plain Pattern matches what JavaScript's engine matches without the flag u", () => {
+test("a plain Pattern matches what JavaScript's engine matches without the flag u", async () => {
   const pieces = String.raw`a a b K s é 😀 . ^ $ | ( ( (?: (?<n> ) ) ) * + ? *? {2} {1,} {0,2} {,2}
     { } ] [ab] [^a] [^] [] [\w-a] [😀] [\c] [\1] [^K] \b \B \d \W \s \p{L} \u{2} \u0061 \x61 \x
     \u \c \cJ \012 \0 \08 \- \/ \e \ud83d`.split(/\s+/);
@@ -88,7 +88,7 @@ test("a plain Pattern matches what JavaScript's engine matches without the flag 
     for (const name of names) assert.equal(pattern.test(name, free), expected.test(name), name);
     compared++;
   });
-  fc.assert(property, { seed: 3, numRuns: 3000 });
+  await fc.assert(property, { seed: 3, numRuns: 3000 });
   assert(compared > 1000, String(compared));
 });
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { VERSION } from '../../base/pure/version.ts';
 import type { Envelope } from '../../sqlite/request/sink-settings.ts';
@@ -131,7 +131,7 @@ test('the default envelope has the format of GET /db/changes, plus the source', 
   assert.equal((JSON.parse(encoded?.body ?? '') as unknown[]).length, 3);
 });
 
-test('every row is sent in order within the limit, and an id always has the same rows', () => {
+test('rows are sent in order within the limit, and an id always has the same rows', async () => {
   const size = fc.oneof(fc.nat(50), fc.nat(3000), fc.integer({ min: 3400, max: 3700 }));
   const sizes = fc.array(fc.array(size, { minLength: 1 }), { minLength: 1, maxLength: 4 });
   const envelopes = fc.constantFrom<Envelope>('quorlite', 'rqlite', 'debezium');
@@ -139,7 +139,7 @@ test('every row is sent in order within the limit, and an id always has the same
     [...text.matchAll(/"(?:after|key)":\{"id":(\d+)/g), ...text.matchAll(/"new_row_id":(\d+),"e/g)]
       .toSorted((a, b) => a.index - b.index)
       .map(([, id]) => Number(id));
-  fc.assert(
+  await fc.assert(
     fc.property(sizes, envelopes, fc.boolean(), (lengths, envelope, isBatched) => {
       let count = 0;
       const entries = lengths.map((rows, index) => {

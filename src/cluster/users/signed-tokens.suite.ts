@@ -4,10 +4,8 @@ import { writeFileSync } from 'node:fs';
 /** Another program that issues tokens. It does not use `jose`. */
 export class Issuer {
   readonly #pair = generateKeyPairSync('ed25519');
-  readonly publicPem: string = String(this.#pair.publicKey.export({ type: 'spki', format: 'pem' }));
-  readonly privatePem: string = String(
-    this.#pair.privateKey.export({ type: 'pkcs8', format: 'pem' }),
-  );
+  readonly publicPem: string = this.#pair.publicKey.export({ type: 'spki', format: 'pem' });
+  readonly privatePem: string = this.#pair.privateKey.export({ type: 'pkcs8', format: 'pem' });
   /** The public key in URL-safe base64. */
   readonly raw: string = this.#pair.publicKey.export({ format: 'jwk' }).x ?? '';
 

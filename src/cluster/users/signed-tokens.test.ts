@@ -115,7 +115,7 @@ test('readTokenKeys() says what is wrong with a file', () => {
   const { publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   for (const [text, message] of [
     ['', /has no key/],
-    [String(publicKey.export({ type: 'spki', format: 'pem' })), /key of type ec/],
+    [publicKey.export({ type: 'spki', format: 'pem' }), /key of type ec/],
     [issuer.privatePem.replaceAll('PRIVATE', 'OPENSSH PRIVATE'), /block "OPENSSH PRIVATE KEY"/],
     [issuer.publicPem.repeat(17), /more than 16 keys/],
     [issuer.publicPem.repeat(1000), /larger than/],

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { toHex } from '../../base/pure/bytes.ts';
 import {
@@ -49,8 +49,8 @@ const REPLY: KeptReply = {
   results: Uint8Array.of(123, 125),
 };
 
-test('decodeEntry() reverses encodeEntry()', () => {
-  fc.assert(
+test('decodeEntry() reverses encodeEntry()', async () => {
+  await fc.assert(
     fc.property(
       fc.record({
         begins: fc.boolean(),

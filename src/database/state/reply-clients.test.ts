@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { ByteWriter } from '../../base/pure/bytes.ts';
 import { type ReplyClient, ReplyClients, writeReplies } from './reply-clients.ts';
@@ -13,7 +13,7 @@ const step = fc.record({
   shifts: fc.constantFrom(0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 2),
 });
 
-test('ReplyClients equals a map in the order of the last writes, also with many clients', () => {
+test('ReplyClients equals a map in the order of the last writes, with many clients', async () => {
   const steps = fc.array(step, { minLength: 1500, maxLength: 1500 });
   const holds = fc.property(steps, (all) => {
     const clients = new ReplyClients();
@@ -42,7 +42,7 @@ test('ReplyClients equals a map in the order of the last writes, also with many 
     clients.writeTo(written);
     assert.deepEqual(written.view(), encodingOf(model));
   });
-  fc.assert(holds, { seed: 1, numRuns: 3, plugins: [fc.unbiased()], endOnFailure: true });
+  await fc.assert(holds, { seed: 1, numRuns: 3, plugins: [fc.unbiased()], endOnFailure: true });
 });
 
 function encodingOf(model: ReadonlyMap<string, ReplyClient>): Uint8Array {

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import { test } from 'node:test';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { temporaryDirectory } from '../../sqlite/pages/state.suite.ts';
 import { TemporaryFile } from './temporary-file.ts';
@@ -32,7 +32,7 @@ test('TemporaryFile reads back its writes, and leaves no file behind', () => {
   file.close();
 });
 
-test('TemporaryFile behaves like an array of bytes', () => {
+test('TemporaryFile behaves like an array of bytes', async () => {
   const directory = temporaryDirectory();
   const heap = { bytes: randomBytes(800_000), memory: new WebAssembly.Memory({ initial: 0 }) };
   const step = fc.record({
@@ -63,5 +63,5 @@ test('TemporaryFile behaves like an array of bytes', () => {
     }
     file.close();
   });
-  fc.assert(property, { numRuns: 60 });
+  await fc.assert(property, { numRuns: 60 });
 });

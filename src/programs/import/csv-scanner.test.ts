@@ -3,7 +3,7 @@ import { Readable } from 'node:stream';
 import { test } from 'node:test';
 
 import { CsvError, parse } from 'csv-parse/sync';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { csvRecords } from './csv-records.ts';
 import { type CsvRecord, type Dialect, QuoteError } from './csv-scanner.ts';
@@ -27,7 +27,7 @@ test('csvRecords() agrees with csv-parse, also in errors, wherever the text is c
     fc.string({ unit: fc.constantFrom(...UNUSUAL) }),
   );
   await fc.assert(
-    fc.asyncProperty(texts, dialects, fc.array(fc.nat(8)), async (pattern, dialect, lengths) => {
+    fc.property(texts, dialects, fc.array(fc.nat(8)), async (pattern, dialect, lengths) => {
       const text = pattern.replaceAll(',', dialect.separator);
       assert.deepEqual(await scanned(piecesOf(text, lengths), dialect), parsed(text, dialect));
     }),

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { csvField } from '../../base/pure/csv-field.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
@@ -368,25 +368,20 @@ test('any text comes back from CSV and JSON, wherever the file is cut', async ()
   });
   const table = fc.array(fc.tuple(cell, cell, cell), { minLength: 1, maxLength: 6 });
   const separators = fc.constantFrom(',', ';', '\t', '|');
-  const property = fc.asyncProperty(
-    table,
-    separators,
-    fc.nat(40),
-    async (rows, separator, size) => {
-      const lines = [['a', 'b', 'c'], ...rows].map((row) =>
-        row.map((text) => csvField(text, separator)).join(separator),
+  const property = fc.property(table, separators, fc.nat(40), async (rows, separator, size) => {
+    const lines = [['a', 'b', 'c'], ...rows].map((row) =>
+      row.map((text) => csvField(text, separator)).join(separator),
+    );
+    const objects = rows.map(([a, b, c]) => JSON.stringify({ a, b, c }));
+    for (const file of [lines.join('\r\n'), objects.join('\n')]) {
+      const importer = Object.assign(new Importer(), { pieceBytes: size + 1 });
+      await importer.import(file, SHELL);
+      const hex = rows.map((row) =>
+        row.map((text) => Buffer.from(text).toString('hex').toUpperCase()),
       );
-      const objects = rows.map(([a, b, c]) => JSON.stringify({ a, b, c }));
-      for (const file of [lines.join('\r\n'), objects.join('\n')]) {
-        const importer = Object.assign(new Importer(), { pieceBytes: size + 1 });
-        await importer.import(file, SHELL);
-        const hex = rows.map((row) =>
-          row.map((text) => Buffer.from(text).toString('hex').toUpperCase()),
-        );
-        assert.deepEqual(importer.all('SELECT hex(a), hex(b), hex(c) FROM t'), hex);
-      }
-    },
-  );
+      assert.deepEqual(importer.all('SELECT hex(a), hex(b), hex(c) FROM t'), hex);
+    }
+  });
   await fc.assert(property, { numRuns: Number(process.env['PROPERTY_RUNS'] ?? 30) });
 });
 

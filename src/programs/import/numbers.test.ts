@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { isShortInteger, numberOf, realText, SHORT_FRACTION, storageOf } from './numbers.ts';
 import { literalKindOf } from './spelling.ts';
@@ -17,7 +17,7 @@ const fractions = fc
   .tuple(wholes, fc.nat(7), digits)
   .map(([whole, zeros, rest]) => `${whole}.${'0'.repeat(zeros)}${rest}`);
 
-test('the patterns of short numbers match only what storageOf() stores without loss', () => {
+test('the patterns of short numbers match only what storageOf() stores without loss', async () => {
   const check = (text: string): void => {
     const withComma = text.replace('.', ',');
     assert.deepEqual([numberOf(text, '.'), numberOf(withComma, ',')], [text, text]);
@@ -25,12 +25,12 @@ test('the patterns of short numbers match only what storageOf() stores without l
     if (isShortInteger(text)) assert.equal(storageOf(text), 'integer');
     if (SHORT_FRACTION['.'].test(text)) assert.equal(storageOf(text), 'real');
   };
-  fc.assert(fc.property(fc.oneof(wholes, fractions), check), RUNS);
+  await fc.assert(fc.property(fc.oneof(wholes, fractions), check), RUNS);
 });
 
-test('literalKindOf() takes a text for a REAL only if realText() spells it so', () => {
+test('literalKindOf() takes a text for a REAL only if realText() spells it so', async () => {
   const check = (text: string): void =>
     assert.equal(literalKindOf(text), realText(Number(text)) === text ? 'real' : null);
   const exported = fc.double({ noNaN: true }).map(realText);
-  fc.assert(fc.property(fc.oneof(fractions, exported), check), RUNS);
+  await fc.assert(fc.property(fc.oneof(fractions, exported), check), RUNS);
 });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { must } from '../../base/pure/assert.ts';
 import { Sfc32 } from '../../base/pure/prng.ts';
@@ -148,7 +148,7 @@ test('a node defers messages of future epochs, and reports those that contradict
   assert.deepEqual([core.currentTerm, core.commit], [2, 1]);
 });
 
-test('Chain.step() never throws on arbitrary messages', () => {
+test('Chain.step() never throws on arbitrary messages', async () => {
   const [number, id, flag] = [fc.nat(4), fc.constantFrom('a', 'b', 'c'), fc.boolean()];
   const fields = fc.record({
     kind: fc.constantFrom('forward', 'forward', 'acknowledge', 'version-query', 'version-reply'),
@@ -176,5 +176,5 @@ test('Chain.step() never throws on arbitrary messages', () => {
       world.run();
     }
   });
-  fc.assert(property);
+  await fc.assert(property);
 });

@@ -215,7 +215,7 @@ async function open(options: OpenNodeOptions, undo: Undo): Promise<OpenedNode> {
 
 /** The synchronous part of `openNode`, which the simulator calls too. Start the transport next. */
 export function assembleHost(options: HostOptions, parts: HostParts): OpenedNode {
-  const { clock, random, disk, undo, intercept = (same): NodePorts => same } = parts;
+  const { clock, random, disk, undo, intercept = (same: NodePorts): NodePorts => same } = parts;
   const time = { clock, random };
   const late: Late = { host: null, disks: null, failure: null };
   const fatal = (error: Error): void => failLate(late, error);

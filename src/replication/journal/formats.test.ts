@@ -197,10 +197,10 @@ test('decodeSlot() reads a slot in which release 0.2 has omitted groups', () => 
   assert.deepEqual(slot.meta.groups, MANY.groups.slice(0, slot.meta.groups.length));
 });
 
-test('a sealed flush group has no blank sector, ends with filler, and can be decoded', () => {
+test('a sealed flush group has no blank sector, ends with filler, and can be decoded', async () => {
   const payload = fc.array(fc.constantFrom(0, 1, 255), { maxLength: 6 });
   const runs = fc.array(fc.tuple(payload, fc.nat(3)), { minLength: 1, maxLength: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(runs, (list) => {
       const out = new FrameWriter();
       const entries = list.map(([bytes, sectors], at) => {

@@ -233,10 +233,10 @@ class CrashLoop {
   }
 }
 
-test('Journal keeps acknowledged writes after a crash at any disk call', () => {
+test('Journal keeps acknowledged writes after a crash at any disk call', async () => {
   // Set CRASH_LOOPS for a longer test. 2000 runs take about a minute.
   const numRuns = Number(process.env['CRASH_LOOPS'] ?? 60);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 0, max: 0x7fffffff }), (seed) => new CrashLoop(seed).run()),
     { numRuns },
   );

@@ -164,8 +164,8 @@ class Run {
 }
 
 for (const sync of ['inline', 'background'] as const) {
-  test(`Journal restores acknowledged data after random writes and crashes, ${sync}`, () => {
-    fc.assert(
+  test(`Journal restores acknowledged data after random writes and crashes, ${sync}`, async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 0x7fffffff }), (seed) => {
         new Run(seed, sync).run(120);
       }),

@@ -55,8 +55,8 @@ describe('packets', () => {
     assert.deepEqual(packets, GOLDEN_PACKETS);
   });
 
-  test('decodePacket() reverses encodePacket()', () => {
-    fc.assert(
+  test('decodePacket() reverses encodePacket()', async () => {
+    await fc.assert(
       fc.property(fc.array(anyPacket, { maxLength: 5 }), (packets) => {
         assert.deepEqual(decodeAll(encode(...packets)), packets);
       }),
@@ -64,16 +64,16 @@ describe('packets', () => {
     );
   });
 
-  test('payloadBytesMax() is never below the length of the payload', () => {
-    fc.assert(
+  test('payloadBytesMax() is never below the length of the payload', async () => {
+    await fc.assert(
       fc.property(anyPacket, (packet) => {
         assert.ok(encode(packet).length - FRAME_HEADER_BYTES <= payloadBytesMax(packet));
       }),
     );
   });
 
-  test('a flipped bit is always detected', () => {
-    fc.assert(
+  test('a flipped bit is always detected', async () => {
+    await fc.assert(
       fc.property(anyPacket, fc.nat(), (packet, where) => {
         const bytes = encode(packet);
         const bit = where % (bytes.length * 8);
@@ -88,7 +88,7 @@ describe('packets', () => {
     );
   });
 
-  test('a malformed payload with a valid checksum returns an error', () => {
+  test('a malformed payload with a valid checksum returns an error', async () => {
     const frame = record<Frame>({
       kind: fc.oneof(
         fc.integer({ min: 16, max: 18 }),
@@ -99,7 +99,7 @@ describe('packets', () => {
       group: fc.nat(5),
       payload: fc.uint8Array({ maxLength: 60 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(frame, (each) => {
         const packet = decodePacket(each, ENDS);
         // Any packet that decodes must survive another round trip unchanged.

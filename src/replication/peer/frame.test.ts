@@ -58,9 +58,9 @@ describe('FrameReader', () => {
     assert.deepEqual(read(new FrameReader(FRAME_BYTES_MAX), ...chunks), frames);
   });
 
-  test('reads arbitrary frames in arbitrary chunks', () => {
+  test('reads arbitrary frames in arbitrary chunks', async () => {
     const cuts = fc.array(fc.nat(60), { minLength: 1, maxLength: 30 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(anyFrame, { maxLength: 6 }), cuts, (frames, sizes) => {
         const bytes = encode(...frames);
         const chunks: Uint8Array[] = [];
@@ -82,8 +82,8 @@ describe('FrameReader', () => {
     assert.deepEqual(first, [frame(40, 1)]);
   });
 
-  test('never throws on arbitrary bytes', () => {
-    fc.assert(
+  test('never throws on arbitrary bytes', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 100 }), { maxLength: 5 }), (chunks) => {
         const seen = read(new FrameReader(FRAME_BYTES_MAX), ...chunks);
         assert.ok(seen.every((each) => typeof each === 'string'));

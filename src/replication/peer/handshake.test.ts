@@ -119,8 +119,8 @@ describe('the handshake', () => {
       assert.deepEqual(decodeRefusal(no, hello.payload, transcript, secret), refusal);
     });
 
-    test(`never throws on arbitrary bytes ${how}`, () => {
-      fc.assert(
+    test(`never throws on arbitrary bytes ${how}`, async () => {
+      await fc.assert(
         fc.property(fc.uint8Array({ maxLength: 200 }), fc.nat(6), (payload, kind) => {
           const frame = { kind, flags: 0, group: 0, payload };
           decodePreamble(payload);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { changeConfig, leaveJoint } from './config-change.ts';
 import type { Config, ConfigStep } from './config.ts';
@@ -117,14 +117,14 @@ test('changeConfig() rejects invalid changes', () => {
   assert.match(refusal(joint, { kind: 'remove', id: 'n2' }), /still in progress/);
 });
 
-test('changeConfig() produces valid configurations whose quorums overlap the old ones', () => {
+test('changeConfig() gives valid configurations whose quorums overlap the old ones', async () => {
   const kinds = fc.constantFrom('promote' as const, 'demote' as const, 'remove' as const);
   const id = fc.constantFrom('n1', 'n2', 'n3', 'n4', 'n5', 'n6');
   const step = fc.oneof(
     fc.record({ kind: kinds, id }),
     id.map((name): ConfigStep => ({ kind: 'add-learner', member: memberOf(name) })),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.array(step, { minLength: 1, maxLength: 4 })), (changes) => {
       let config = THREE;
       for (const steps of changes) {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { fromHex, toHex } from '../../base/pure/bytes.ts';
 import { EMPTY_CONFIG, decodeConfig, encodeConfig } from './config-codec.ts';
@@ -22,20 +22,20 @@ const config: fc.Arbitrary<Config> = fc
     ...(learners.length > 0 && { departed: learners.map((id) => ({ id, incarnation: 'cd' })) }),
   }));
 
-test('decodeConfig() reverses encodeConfig()', () => {
-  fc.assert(
+test('decodeConfig() reverses encodeConfig()', async () => {
+  await fc.assert(
     fc.property(config, (original) => {
       assert.deepEqual(decodeConfig(encodeConfig(original)), original);
     }),
   );
 });
 
-test('decodeConfig() rejects truncated or malformed input without throwing', () => {
+test('decodeConfig() rejects truncated or malformed input without throwing', async () => {
   const bytes = encodeConfig(configOf(['n1', 'n2'], ['n3']));
   for (let length = 0; length < bytes.length; length++) {
     assert.equal(decodeConfig(bytes.slice(0, length)), null);
   }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), (noise) => {
       decodeConfig(noise);
     }),

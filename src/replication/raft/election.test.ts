@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import type { Position, Term } from './entry.ts';
 import type { Message, Vote } from './message.ts';
@@ -134,9 +134,9 @@ test('E5: a learner grants votes, because it may not know of its promotion yet',
   assert.equal(cluster.role('n1'), 'leader');
 });
 
-test('E6: a voter compares logs by their last term first, then by length', () => {
+test('E6: a voter compares logs by their last term first, then by length', async () => {
   const position = fc.record({ term: fc.nat({ max: 3 }), length: fc.integer({ min: 1, max: 5 }) });
-  fc.assert(
+  await fc.assert(
     fc.property(position, position, (ours, theirs) => {
       const cluster = new Cluster();
       const image = emptyImage(configOf(['n1', 'n2']));
@@ -549,7 +549,7 @@ test('campaignSoon() elects a leader in a new group before the election timeout'
   assert.equal(cluster.role('n1'), 'leader');
 });
 
-test('step() never throws on arbitrary messages', () => {
+test('step() never throws on arbitrary messages', async () => {
   const number = fc.oneof(fc.nat({ max: 12 }), fc.constant(-1), fc.constant(Number.NaN));
   const position = fc.record({ index: number, term: number });
   const entry = fc.record({
@@ -579,7 +579,7 @@ test('step() never throws on arbitrary messages', () => {
     lastIndex: number,
     requestId: number,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(message, { maxLength: 30 }), fc.nat({ max: 2 }), (messages, start) => {
       const cluster = Cluster.of(3);
       const { raft } = cluster.get('n1');

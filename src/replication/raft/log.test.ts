@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import type { Entry, Position } from './entry.ts';
 import { Log, entryBytes } from './log.ts';
@@ -57,8 +57,8 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   }),
 );
 
-test('R20: Log behaves like a plain array, including at its boundaries', () => {
-  fc.assert(
+test('R20: Log behaves like a plain array, including at its boundaries', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 25 }), (steps) => {
       const log = new Log({ index: 0, term: 0 }, []);
       const model = new Model();

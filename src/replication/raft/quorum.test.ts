@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { EMPTY_CONFIG } from './config-codec.ts';
 import type { Config } from './config.ts';
@@ -20,9 +20,9 @@ function isQuorum({ voters, votersOutgoing }: Config, yes: (id: string) => boole
     .every((side) => side.filter(yes).length * 2 > side.length);
 }
 
-test('R11: quorumValue() is the largest value that a quorum has reached', () => {
+test('R11: quorumValue() is the largest value that a quorum has reached', async () => {
   const values = fc.array(fc.nat({ max: 6 }), { minLength: 9, maxLength: 9 });
-  fc.assert(
+  await fc.assert(
     fc.property(config, values, (members, numbers) => {
       const valueOf = (id: string): number => numbers[names.indexOf(id)] ?? 99;
       let expected = 0;
@@ -45,9 +45,9 @@ test('R11: a quorum is more than half of the voters, for sizes one to nine', () 
   }
 });
 
-test('voteResult() returns "won" with a quorum of votes, "lost" once that is impossible', () => {
+test('voteResult() is "won" with a quorum of votes, "lost" once that is impossible', async () => {
   const ballots = fc.array(fc.constantFrom(true, false, null), { minLength: 9, maxLength: 9 });
-  fc.assert(
+  await fc.assert(
     fc.property(config, ballots, (members, cast) => {
       const votes = new Map<string, boolean>();
       for (const [at, ballot] of cast.entries()) {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import type { Entry, Term } from './entry.ts';
 import type { Append, Message } from './message.ts';
@@ -182,9 +182,9 @@ test('R7: 10,000 divergent entries in 30 terms need at most one probe per term',
   assert.ok(probes <= 31, `${probes} probes`);
 });
 
-test('R7: the number of probes is at most the number of terms, for any two logs', () => {
+test('R7: the number of probes is at most the number of terms, for any two logs', async () => {
   const log = fc.array(fc.integer({ min: 0, max: 2 }), { minLength: 1, maxLength: 40 });
-  fc.assert(
+  await fc.assert(
     fc.property(log, log, (left, right) => {
       const rise = (steps: readonly number[]): Term[] => {
         let term = 1;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { equalBytes } from '../../base/pure/bytes.ts';
 import type { Entry } from './entry.ts';
@@ -27,7 +27,7 @@ class Model {
   }
 }
 
-test('Writes.durable is the last index up to which the disk matches the current log', () => {
+test('Writes.durable is the last index up to which the disk matches the current log', async () => {
   const step: fc.Arbitrary<Step> = fc.oneof(
     fc.record({
       kind: fc.constant('append' as const),
@@ -36,7 +36,7 @@ test('Writes.durable is the last index up to which the disk matches the current 
     }),
     fc.constantFrom({ kind: 'take' } as const, { kind: 'done' } as const),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const log = new Log({ index: 0, term: 0 }, []);
       const writes = new Writes(0);

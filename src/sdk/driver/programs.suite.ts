@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { IDLE_STATEMENTS_MAX } from './idle-statements.ts';
 
@@ -124,10 +124,10 @@ const GIVEN = fc.array(
 );
 
 /** Plays `runs` random programs on both players. A kind that is listed twice is twice as likely. */
-export function comparePlayers(
+export async function comparePlayers(
   [original, ours]: readonly [() => Player, () => Player],
   { kinds, statements, runs }: { kinds: string[]; statements: readonly string[]; runs: number },
-): void {
+): Promise<void> {
   const step = fc.record({
     kind: fc.constantFrom(...kinds),
     sql: fc.constantFrom(...statements),
@@ -137,7 +137,7 @@ export function comparePlayers(
   });
   const succeeded = new Set<string>();
   const program = fc.array(step, { minLength: 1, maxLength: 60, size: 'max' });
-  fc.assert(
+  await fc.assert(
     fc.property(program, (steps) => {
       const players = [original(), ours()];
       for (const one of steps) {

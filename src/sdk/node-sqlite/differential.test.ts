@@ -104,12 +104,12 @@ const PLAYERS = [() => playerOf(original), () => playerOf(ours)] as const;
 // The original loses an exception if the `result` of an aggregate runs after it.
 const COMPARABLE = STATEMENTS.filter((sql) => !sql.includes('joined(fail('));
 
-test('random programs give what they give with node:sqlite', () => {
-  comparePlayers(PLAYERS, { kinds: KINDS, statements: COMPARABLE, runs: 300 });
+test('random programs give what they give with node:sqlite', async () => {
+  await comparePlayers(PLAYERS, { kinds: KINDS, statements: COMPARABLE, runs: 300 });
 });
 
-test('random programs do not notice that their statements are evicted', () => {
+test('random programs do not notice that their statements are evicted', async () => {
   // A statement that is prepared again sees a new schema before its next step, not during it.
   const statements = COMPARABLE.filter((sql) => !/^(?:ALTER|CREATE|PRAGMA)/.test(sql));
-  comparePlayers(PLAYERS, { kinds: [...KINDS, 'evict'], statements, runs: 30 });
+  await comparePlayers(PLAYERS, { kinds: [...KINDS, 'evict'], statements, runs: 30 });
 });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { loadService } from '../../base/net/proto.ts';
 import { toHex } from '../../base/pure/bytes.ts';
@@ -9,7 +9,7 @@ import { encodeResults } from './encode.ts';
 import { valueMessage } from './messages.ts';
 import { SQL_SERVICE } from './sql.ts';
 
-test('encodeResults() writes the same bytes as the protobuf library', () => {
+test('encodeResults() writes the same bytes as the protobuf library', async () => {
   const batch = loadService(SQL_SERVICE)['Batch'];
   const integer = fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n);
   const text = fc.string({ unit: 'binary', size: 'medium' });
@@ -57,5 +57,5 @@ test('encodeResults() writes the same bytes as the protobuf library', () => {
       );
     },
   );
-  fc.assert(property);
+  await fc.assert(property);
 });

@@ -5,8 +5,8 @@ import * as fc from 'fast-check';
 
 import { indentJson } from './indent.ts';
 
-test('indentJson() matches JSON.stringify() with four spaces', () => {
-  fc.assert(
+test('indentJson() matches JSON.stringify() with four spaces', async () => {
+  await fc.assert(
     fc.property(fc.jsonValue(), (value) => {
       assert.equal(indentJson(JSON.stringify(value)), JSON.stringify(value, null, 4));
     }),

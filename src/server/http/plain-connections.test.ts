@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { parseUser } from '../../cluster/users/user.ts';
 import { Users } from '../../cluster/users/users.ts';
@@ -95,7 +95,7 @@ test('PlainConnections sends the same responses as the Node.js HTTP server', asy
   const method = fc.constantFrom('GET', 'POST', 'PUT', 'HEAD', 'OPTIONS', 'post');
   const request = fc.record({ method, target: TARGET, fields: fc.array(FIELDS), body: BODY });
   await fc.assert(
-    fc.asyncProperty(request, async ({ method: verb, target, fields, body }) => {
+    fc.property(request, async ({ method: verb, target, fields, body }) => {
       const line = `${verb} ${target} HTTP/1.1\r\nHost: a\r\n`;
       const hasBody = verb !== 'GET' && verb !== 'HEAD';
       const length = hasBody ? `Content-Length: ${Buffer.byteLength(body)}\r\n` : '';

@@ -30,7 +30,7 @@ function meaning(source: string): Value {
   return BigInt.asIntN(64, integer) === integer ? integer : Number(source);
 }
 
-test('parseStatements() keeps 64-bit integers exact and converts other numbers to REAL', () => {
+test('parseStatements() keeps 64-bit integers exact and makes other numbers REAL', async () => {
   const digits = fc.bigInt({ min: 0n, max: 10n ** 20n }).map(String);
   const fraction = fc.oneof(
     fc.constantFrom(
@@ -52,7 +52,7 @@ test('parseStatements() keeps 64-bit integers exact and converts other numbers t
       fc.option(exponent, { nil: '', freq: 5 }),
     )
     .map((parts) => parts.join(''));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(number, { minLength: 1, maxLength: 4 }), (sources) => {
       assert.deepEqual(values(sources.join(' , ')), sources.map(meaning), sources.join());
       // Named parameters must produce the same values.

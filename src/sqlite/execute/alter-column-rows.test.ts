@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { Client } from './client.suite.ts';
 
@@ -97,7 +97,7 @@ test('CREATE INDEX refuses a NOT NULL column in which ALTER COLUMN has left NULL
   assert.equal(errorOf(client, `UPDATE t SET a = b; ${create}`), '');
 });
 
-test('after ALTER COLUMN, a table equals one that was rebuilt, and stays equal', () => {
+test('after ALTER COLUMN, a table equals one that was rebuilt, and stays equal', async () => {
   const client = new Client();
   const type = fc.constantFrom('', 'TEXT', 'INTEGER', 'REAL', 'DECIMAL(9, 2)', 'BLOB', 'ANY');
   const collation = fc.constantFrom('', 'COLLATE NOCASE', 'COLLATE RTRIM');
@@ -134,5 +134,5 @@ test('after ALTER COLUMN, a table equals one that was rebuilt, and stays equal',
       assert.deepEqual(client.rows('PRAGMA integrity_check(t)'), [['ok']]);
     }
   });
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
 });

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { Client, type Options, parse, type TestStatement } from './client.suite.ts';
 import type { Budget } from './work.ts';
@@ -277,7 +277,7 @@ test('run() resumes on another connection with the same rowid and change count',
   assert.deepEqual(other.rows('SELECT a, b FROM t WHERE id = 73'), [[2, 5006]]);
 });
 
-test('run() returns the same results however often a request is suspended and resumed', () => {
+test('run() gives the same results however often a request is suspended and resumed', async () => {
   const sql = fc.constantFrom(
     'INSERT INTO t(a) VALUES (1); INSERT INTO t(a) SELECT a + 1 FROM t',
     `INSERT INTO t(a) ${count('300')} SELECT n + changes() FROM c`,
@@ -294,7 +294,7 @@ test('run() returns the same results however often a request is suspended and re
     '-- nothing',
   );
   const options = fc.record({ transaction: fc.boolean(), rows: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(sql, { maxLength: 8 }),
       options,

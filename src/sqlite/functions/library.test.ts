@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { Pattern } from '../../base/pure/regexp.ts';
 import { Client } from '../execute/client.suite.ts';
@@ -14,7 +14,7 @@ import { adapt } from './adapt.ts';
 const client = new Client();
 const free = (): void => {};
 
-test("Pattern matches what JavaScript's engine matches", () => {
+test("Pattern matches what JavaScript's engine matches", async () => {
   const atom = fc.constantFrom(
     'a',
     'B',
@@ -57,10 +57,10 @@ test("Pattern matches what JavaScript's engine matches", () => {
       for (const one of texts) assert.equal(pattern.test(one, free), expected.test(one), one);
     },
   );
-  fc.assert(property, { seed: 35, numRuns: 1000 });
+  await fc.assert(property, { seed: 35, numRuns: 1000 });
 });
 
-test('a long class matches what it matches in one piece', () => {
+test('a long class matches what it matches in one piece', async () => {
   const escapes = String.raw`\] \b \d \W \p{Lu} \P{L} \p{Script=Greek} \u{17f} \ud83d\ude00`;
   const item = fc.constantFrom(...`a K k-m - ^ é ${escapes}`.split(' '));
   const items = fc.array(fc.oneof(item, fc.constant('0'.repeat(31))), { maxLength: 12 });
@@ -77,7 +77,7 @@ test('a long class matches what it matches in one piece', () => {
     for (const one of 'aAklsS-^]\b7 λΛéÉ😀\u212a\u017f')
       assert.equal(pattern.test(one, free), expected.test(one), one);
   });
-  fc.assert(property, { numRuns: 500 });
+  await fc.assert(property, { numRuns: 500 });
 });
 
 test("REGEXP differs from that of SQLite's shell as the manual says", () => {

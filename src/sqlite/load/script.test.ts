@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { ConnectionState } from '../execute/connection-state.ts';
 import { DEFAULT_LIMITS } from '../execute/work.ts';
@@ -135,7 +135,7 @@ test('a script has the result that it has in SQLite', () => {
   }
 });
 
-test('the literals of an INSERT have the values that SQLite gives them', () => {
+test('the literals of an INSERT have the values that SQLite gives them', async () => {
   const quoted = (text: string): string => `'${text.replaceAll("'", "''")}'`;
   const text = fc.string({ unit: fc.constantFrom(...Array.from("a';\n\r-(),\xe9\xc3\xa9\\")) });
   const literal = fc.oneof(
@@ -150,7 +150,7 @@ test('the literals of an INSERT have the values that SQLite gives them', () => {
     text.map((one) => `CAST(${quoted(one)} AS TEXT)`),
   );
   const rows = fc.array(fc.tuple(literal, literal), { minLength: 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(rows, fc.integer({ min: 1, max: 300 }), (pairs, size) => {
       using target = new Target();
       const lines = pairs.map(

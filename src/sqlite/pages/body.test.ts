@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { PAGE_BYTES } from './base-file.ts';
 import { BodyReader, BodyWriter, isBody } from './body.ts';
@@ -66,7 +66,7 @@ test('isBody() rejects reserved page headers, and page numbers that are too larg
   assert.equal(isBody(Uint8Array.of(0x81, 0x80, 0x80, 0x80, 0x80, 0x80, 0, 0), 9), false);
 });
 
-test('isBody() never throws on arbitrary bytes', () => {
+test('isBody() never throws on arbitrary bytes', async () => {
   const property = fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(300), (bytes, count) => {
     if (!isBody(bytes, count)) return;
     const reader = new BodyReader(bytes);
@@ -79,5 +79,5 @@ test('isBody() never throws on arbitrary bytes', () => {
     }
     assert.ok(reader.isAtEnd);
   });
-  fc.assert(property, { numRuns: 20_000 });
+  await fc.assert(property, { numRuns: 20_000 });
 });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { PAGE_BYTES } from './base-file.ts';
 import { RangeWriter, applyRanges, endOfRanges } from './ranges.ts';
@@ -43,7 +43,7 @@ function checkRoundTrip(): void {
   }
 }
 
-test('applyRanges() turns the old page into the new one, and is idempotent', () => {
+test('applyRanges() turns the old page into the new one, and is idempotent', async () => {
   const property = fc.property(page, page, edits, (before, other, changes) => {
     before.copy(pages, 0);
     other.copy(pages, PAGE_BYTES);
@@ -53,7 +53,7 @@ test('applyRanges() turns the old page into the new one, and is idempotent', () 
       pages.set(bytes.subarray(0, PAGE_BYTES - at), PAGE_BYTES + at);
     checkRoundTrip();
   });
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
 });
 
 test('RangeWriter outputs at most a page plus 64 bytes for any pattern of changes', () => {
@@ -68,7 +68,7 @@ test('RangeWriter outputs at most a page plus 64 bytes for any pattern of change
   }
 });
 
-test('endOfRanges() accepts nothing that applyRanges() would write outside of the page', () => {
+test('endOfRanges() accepts nothing that applyRanges() would write outside the page', async () => {
   const property = fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
     const end = endOfRanges(bytes, 0);
     if (end === -1) return;
@@ -77,7 +77,7 @@ test('endOfRanges() accepts nothing that applyRanges() would write outside of th
     assert.ok(pages.subarray(0, RESULT * PAGE_BYTES).every((byte) => byte === 0));
     assert.ok(pages.subarray((RESULT + 1) * PAGE_BYTES).every((byte) => byte === 0));
   });
-  fc.assert(property, { numRuns: 20_000 });
+  await fc.assert(property, { numRuns: 20_000 });
 });
 
 test('endOfRanges() rejects ranges that exceed the page or are truncated', () => {

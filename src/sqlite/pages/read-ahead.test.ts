@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { PAGE_BYTES } from './base-file.ts';
 import { ReadAhead } from './read-ahead.ts';
@@ -49,9 +49,9 @@ test('ReadAhead goes on with a scan that looks up other pages in between', () =>
   assert(state.calls <= 110, String(state.calls));
 });
 
-test('ReadAhead returns what the file has now, also in the middle of a write', () => {
+test('ReadAhead returns what the file has now, also in the middle of a write', async () => {
   const step = fc.tuple(fc.integer({ min: -3, max: 5 }), fc.nat(9));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 50, maxLength: 100 }), (steps) => {
       const { content, state, check } = setUp();
       let at = 0;

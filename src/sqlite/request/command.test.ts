@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { cpuMsOf } from '../../base/pure/cpu-time.suite.ts';
 import type { Value } from '../../base/pure/value.ts';
@@ -78,16 +78,16 @@ function work(list: readonly Statement[]): Work {
   return { statements: list, transaction: false, rows: false, format: 1 };
 }
 
-test('decodeWork() reverses encodeWork()', () => {
-  fc.assert(
+test('decodeWork() reverses encodeWork()', async () => {
+  await fc.assert(
     fc.property(works, (given) => {
       assert.deepEqual(decodeWork(encodeWork(given)), given);
     }),
   );
 });
 
-test('decodeWork() never throws on truncated, corrupted or random bytes', () => {
-  fc.assert(
+test('decodeWork() never throws on truncated, corrupted or random bytes', async () => {
+  await fc.assert(
     fc.property(works, fc.nat(), fc.integer({ min: 0, max: 255 }), (given, at, byte) => {
       const bytes = encodeWork(given);
       assert.equal(decodeWork(bytes.subarray(0, at % bytes.length)), null);
@@ -97,7 +97,7 @@ test('decodeWork() never throws on truncated, corrupted or random bytes', () => 
       assert.equal(decodeWork(new Uint8Array([...bytes, 0])), null);
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
       decodeWork(bytes);
       decodeWork(new Uint8Array([1, 5, 1, 0, 0, 0, 0, ...bytes]));

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import type { Value } from '../../base/pure/value.ts';
 import { createRowsWriter } from './create-writer.ts';
@@ -216,8 +216,8 @@ test('text is escaped as Go does, in values, names and errors', () => {
   );
 });
 
-test('any string round-trips through the JSON output', () => {
-  fc.assert(
+test('any string round-trips through the JSON output', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'grapheme' }), fc.string({ unit: 'binary' }), (one, two) => {
       const text = rows(
         [
@@ -232,8 +232,8 @@ test('any string round-trips through the JSON output', () => {
   );
 });
 
-test('blobs are written as base64 or integer arrays, or as strings in TEXT columns', () => {
-  fc.assert(
+test('blobs are written as base64 or integer arrays, or as strings in TEXT columns', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array(), (bytes) => {
       const base64 = Buffer.from(bytes).toString('base64');
       assert.match(
@@ -297,8 +297,8 @@ test('a blob in a text column stays a blob unless it is UTF-8', () => {
   }
 });
 
-test('integer timestamps convert to the correct dates', () => {
-  fc.assert(
+test('integer timestamps convert to the correct dates', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: -62167219200, max: 253402300799 }), (seconds) => {
       const want = new Date(seconds * 1000).toISOString().replace('.000Z', 'Z');
       assert.ok(rows([['a', 'DATE']], [[BigInt(seconds)]]).includes(`"${want}"`));
@@ -362,7 +362,7 @@ test("writers that are open at the same time do not overwrite each other's outpu
   assert.equal(new TextDecoder().decode(second), '{"error":"two"},{"error":"four"}');
 });
 
-test('each invalid UTF-8 byte is written as an escaped U+FFFD, as in Go', () => {
+test('each invalid UTF-8 byte is written as an escaped U+FFFD, as in Go', async () => {
   const text = (bytes: readonly number[]): string =>
     written({}, (writer) => {
       writer.open([{ name: 'a', type: 'TEXT', table: null }]);
@@ -373,7 +373,7 @@ test('each invalid UTF-8 byte is written as an escaped U+FFFD, as in Go', () => 
     });
   assert.match(text([0x41, 0xe2, 0x82, 0x42, 0xff]), /\[\["A\\ufffd\\ufffdB\\ufffd"\]\]/);
   assert.match(text([0xef, 0xbf, 0xbd]), /\[\["\ufffd"\]\]/);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ max: 255, maxLength: 80 }), (bytes) => {
       const { values } = JSON.parse(text([...bytes])) as { values: unknown };
       assert.deepEqual(values, [[decodeByByte(bytes)]]);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { NO_BYTES } from '../../base/pure/bytes.ts';
 import type { Value } from '../../base/pure/value.ts';
@@ -31,7 +31,7 @@ function done(columns: string[], values: Value[]): TypedResult {
 
 const INTEGERS = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n });
 
-test('readTyped() round-trips values of every type', () => {
+test('readTyped() round-trips values of every type', async () => {
   const value = fc.oneof(
     fc.constant(null),
     INTEGERS,
@@ -40,7 +40,7 @@ test('readTyped() round-trips values of every type', () => {
     fc.uint8Array({ maxLength: 100 }),
   );
   const rows = fc.array(fc.tuple(value, value), { maxLength: 5 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(rows, { maxLength: 4 }), (results) => {
       const writer = makeWriter();
       for (const list of results) writeRows(writer, ['a', ''], list);

@@ -13,7 +13,7 @@ function splitPieces(pieces: readonly string[]): ScriptStatement[] {
   return last === null ? statements : [...statements, last];
 }
 
-test('push() returns the same statements when a script is cut anywhere', () => {
+test('push() returns the same statements when a script is cut anywhere', async () => {
   const words =
     `create trigger temp temporary end explain select CREATE ; ; ; ' '' " [ ] \` -- - / /* */ * ` +
     '\n a::b $a( ) $a :: : @ ( x 1 é';
@@ -21,7 +21,7 @@ test('push() returns the same statements when a script is cut anywhere', () => {
   const scripts = fc.array(fc.constantFrom(...tokens), { maxLength: 30 });
   const spaces = fc.constantFrom('', ' ');
   const cuts = fc.array(fc.nat({ max: 60 }), { maxLength: 60 });
-  fc.assert(
+  await fc.assert(
     fc.property(scripts, spaces, cuts, (list, space, positions) => {
       const script = list.join(space);
       const borders = [...new Set([0, ...positions, script.length])].sort((a, b) => a - b);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import type { Value } from '../../base/pure/value.ts';
 import { Client, type Options } from '../execute/client.suite.ts';
@@ -111,7 +111,7 @@ test('an invalid vector is an error that says why', () => {
   assert.deepEqual(ask("SELECT vector_distance_cos('[1e15]', '[1e15]') < 1e-6"), [1]);
 });
 
-test('the kernel accepts exactly the BLOBs that JavaScript accepts', () => {
+test('the kernel accepts exactly the BLOBs that JavaScript accepts', async () => {
   const bytes = fc.array(fc.constantFrom(0, 1, 2, 3, 4, 7, 8, 9, 16, 24, 63), {
     maxLength: 20,
     size: 'max',
@@ -129,7 +129,7 @@ test('the kernel accepts exactly the BLOBs that JavaScript accepts', () => {
       expected,
     );
   });
-  fc.assert(property, { seed: 35, numRuns: 3000 });
+  await fc.assert(property, { seed: 35, numRuns: 3000 });
 });
 
 function indexed(schema: string): Client {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { nameOfBytes } from '../tables/metadata-schema.ts';
 import { parseSpelledPath, spell, unspell } from './spelling.ts';
@@ -14,12 +14,12 @@ test('spell() keeps text, and escapes what is invalid or could mislead', () => {
   );
 });
 
-test('unspell() returns the bytes of any name', () => {
+test('unspell() returns the bytes of any name', async () => {
   const part = fc.oneof(
     fc.uint8Array().map(nameOfBytes),
     fc.constantFrom('\\', 'x41', '\xef\xbb\xbf'),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(part), (parts) => unspell(spell(parts.join(''))) === parts.join('')),
   );
 });

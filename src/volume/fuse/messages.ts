@@ -144,7 +144,9 @@ export class FuseReply {
 
   /** Appends `fuse_attr_out`. */
   attributes(inode: Attributes, cached: Cached = 'all'): this {
-    return this.u64(cached === 'name' ? 0 : VALID_SECONDS).u64(0).#stat(inode);
+    return this.u64(cached === 'name' ? 0 : VALID_SECONDS)
+      .u64(0)
+      .#stat(inode);
   }
 
   /** Returns the reply, which is valid until the next one begins. With an error, it has no body. */

@@ -7,7 +7,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import * as ts from 'typescript/unstable/sync';
+import * as ts from 'typescript/sync';
 
 import { ROOT } from '../../../scripts/root.ts';
 

@@ -56,7 +56,10 @@ test('a range and a list of blobs have these bytes', async () => {
   const range = { id: ID, from: 2, to: 7 };
   const content = { bytes: Buffer.from('abc\0\0'), holes: [{ from: 5, to: 7 }] };
   const name = `blob/aaaaaaaa-${ID}-2-7`;
-  await writeRange(output, range, content);
+  // The header of a frame differs between versions of zstd, so this one is fixed.
+  const frame = (bytes: Uint8Array) =>
+    Promise.resolve(Buffer.concat([Buffer.from('28b52ffd0048290000', 'hex'), bytes]));
+  await writeRange({ ...output, compress: frame }, range, content);
   assert.deepEqual(
     objects,
     new Map([

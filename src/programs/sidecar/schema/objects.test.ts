@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { foldName } from '../../../base/pure/text.ts';
 import { AppFile } from '../file/app-file.ts';
@@ -24,7 +24,7 @@ function isMatch(pattern: string, table: string): boolean {
   return isNamed;
 }
 
-test('isIncluded() agrees with the regular expression of release 0.8', () => {
+test('isIncluded() agrees with the regular expression of release 0.8', async () => {
   const letters = ['a', 'A', 'a', 'É', '😀', '/', '.', '[', '\\', '\n'];
   const patterns = fc.string({
     unit: fc.constantFrom('*', '*', '*', '?', ...letters),
@@ -36,7 +36,7 @@ test('isIncluded() agrees with the regular expression of release 0.8', () => {
     const source = literal.replaceAll('*', '.*').replaceAll('?', '.');
     return isMatch(pattern, table) === new RegExp(`^${source}$`, 'su').test(foldName(table));
   });
-  fc.assert(property, { seed: 5, numRuns: 3000 });
+  await fc.assert(property, { seed: 5, numRuns: 3000 });
 });
 
 test('isIncluded() answers for a pattern that makes other matchers backtrack', () => {

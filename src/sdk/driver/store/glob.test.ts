@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import { test } from 'node:test';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { matchesPattern } from './glob.ts';
 import { isLocal } from './link.ts';
@@ -18,7 +18,7 @@ function pathsOf(pieces: string): fc.Arbitrary<string> {
   return names.map((all) => path.resolve('/', ...all));
 }
 
-test("matchesPattern() agrees with Node's function", () => {
+test("matchesPattern() agrees with Node's function", async () => {
   const patterns = pathsOf(
     'a b . * * * ** /**/ /**/ ? 😀 [ab] [!a] [^.] [.] [a-] []a] [z-a] [😀] [ ] { } , {a,b} {,a} ' +
       '{a,{b,.}} {a/b,*} {**,a} {1..2} $ \\ ( !(a) +(a|b) /[[:alpha:]]*/',
@@ -32,7 +32,7 @@ test("matchesPattern() agrees with Node's function", () => {
       if (expected) matches++;
     }
   });
-  fc.assert(property, { seed: 4, numRuns: 300 });
+  await fc.assert(property, { seed: 4, numRuns: 300 });
   assert(matches > 50, String(matches));
 });
 
@@ -47,7 +47,7 @@ test('isLocal() answers for patterns that make Node backtrack', () => {
   assert(!isLocal({ local: [`${'/**/a'.repeat(12)}/b`] }, '/a'.repeat(60)));
 });
 
-test("matchesPattern() agrees with Node's function about groups, named classes and ranges", () => {
+test('matchesPattern() agrees with Node about groups, named classes and ranges', async () => {
   const pieces =
     'a a b . * ? 😀 [ab] [!a] [.] [[:alpha:]] [![:digit:]b] [[:xdigit:]] {1..3} {01..2} {b..a} ' +
     '{5..0..2} !(a) !(a*|b) !(*) @(a|.b) @(*) ?(a) *(a|b?) +(*a|.) +(+(a)|b) *(?(a)b) +( !( | )';
@@ -70,7 +70,7 @@ test("matchesPattern() agrees with Node's function about groups, named classes a
       if (expected) matches++;
     }
   });
-  fc.assert(property, { seed: 6, numRuns: 150 });
+  await fc.assert(property, { seed: 6, numRuns: 150 });
   assert(matches > 100, String(matches));
 });
 

@@ -68,7 +68,7 @@ function startNode(): Link {
   // Under --permission, a node could not sync its files.
   const { worker, port } = startWorker('workers/node', { data, ignoresCommandLine: true });
   // Its socket closes with it, so the next call of a driver fails.
-  worker.on('error', (error) => emitWarning(`The thread of quorlite has ended: ${error}`));
+  worker.on('error', (error) => emitWarning(`The thread of quorlite has ended: ${String(error)}`));
   worker.unref();
   Atomics.wait(answered, 0, 0, START_MS);
   const answer = receiveMessageOnPort(port);

@@ -19,28 +19,28 @@ export function* problemsOfClaim(claim: PersistentVolumeClaim): Generator<string
   if (spec.accessModes?.includes('ReadWriteMany'))
     yield (
       'ReadWriteMany is not supported, because one machine holds a volume at a time. Create ' +
-        'the claim with ReadWriteOnce, which pods on the same machine can share'
+      'the claim with ReadWriteOnce, which pods on the same machine can share'
     );
   if (spec.accessModes?.includes('ReadOnlyMany'))
     yield (
       'ReadOnlyMany is not supported, because one machine holds a volume at a time. Create ' +
-        'the claim with ReadWriteOnce and mount it with readOnly, or give each reader a clone'
+      'the claim with ReadWriteOnce and mount it with readOnly, or give each reader a clone'
     );
   if (spec.volumeMode === 'Block')
     yield (
       'The volumeMode Block is not supported, because quorlite replicates files. Create the ' +
-        'claim with the volumeMode Filesystem'
+      'claim with the volumeMode Filesystem'
     );
   if (spec.volumeAttributesClassName)
     yield (
       'A VolumeAttributesClass is not supported. Remove volumeAttributesClassName, and give ' +
-        `settings as annotations, such as ${DRIVER}/cache`
+      `settings as annotations, such as ${DRIVER}/cache`
     );
   if (requestedBytesOf(claim) === null) yield 'The size is too large. Request less than 8Pi';
   if (metadata.annotations?.[CLONE_AT] !== undefined && sourceKeyOf(claim) === null)
     yield (
       `The annotation ${CLONE_AT} needs a dataSource. Create a new claim with both. To take ` +
-        'an existing claim back in time, use "quorlite volume restore"'
+      'an existing claim back in time, use "quorlite volume restore"'
     );
   const annotated = annotatedSettingsOf(claim);
   if (annotated.kind === 'invalid') yield annotated.problem;
@@ -57,7 +57,7 @@ export function* problemsOfClass(storageClass: StorageClass): Generator<string> 
   if (allowedTopologies.length > 0)
     yield (
       'A topology is not supported, because every machine of quorlite has every volume. ' +
-        `${remedy} allowedTopologies, and give the pods a node affinity`
+      `${remedy} allowedTopologies, and give the pods a node affinity`
     );
 }
 
@@ -70,28 +70,28 @@ export function* problemsOfContent(
   if (spec.selector !== undefined)
     yield (
       'A claim with a selector gets no new volume. Create the claim without the selector, or ' +
-        'create a PersistentVolume that matches it'
+      'create a PersistentVolume that matches it'
     );
   const asked = spec.dataSourceRef ?? spec.dataSource;
   if (asked === undefined) return;
   if (asked.kind !== 'PersistentVolumeClaim' || asked.apiGroup)
     yield (
       `A ${asked.kind} is not supported as a dataSource. Name a PersistentVolumeClaim, and ` +
-        `choose an earlier moment with the annotation ${CLONE_AT}`
+      `choose an earlier moment with the annotation ${CLONE_AT}`
     );
   else if (asked.namespace && asked.namespace !== metadata.namespace)
     yield (
       `A clone cannot cross namespaces. Create the claim in ${asked.namespace}, or use ` +
-        '"quorlite volume fork" and a static PersistentVolume'
+      '"quorlite volume fork" and a static PersistentVolume'
     );
   else if (source === null)
     yield (
       `The dataSource ${asked.name} is no bound claim of quorlite in this namespace. Check ` +
-        'its name and its StorageClass. The clone begins when that claim is bound'
+      'its name and its StorageClass. The clone begins when that claim is bound'
     );
   else if (limitFor(requestedBytesOf(claim) ?? Infinity) < capacityOf(source))
     yield (
       'A clone cannot be smaller than its source. Create the claim with at least ' +
-        quantityOfBytes(capacityOf(source))
+      quantityOfBytes(capacityOf(source))
     );
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { messageOf } from '../../../base/pure/errors.ts';
 import { silentLogger } from '../../../base/pure/logger.ts';
@@ -218,7 +218,7 @@ test('Targets gives no pod a bare folder, and leaks nothing, in any order of eve
     name: fc.constantFrom('p/a', 'p/b', 'q/a', 'q/b'),
     steps: fc.constantFrom(0, 1, 2, WAIT_STEPS),
   });
-  const property = fc.asyncProperty(fc.array(event, { minLength: 30 }), async (events) => {
+  const property = fc.property(fc.array(event, { minLength: 30 }), async (events) => {
     const world = new World();
     const started = new Set<string>();
     for (const { kind, name, steps } of events) {

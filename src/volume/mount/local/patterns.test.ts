@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { cpuMsOf } from '../../../base/pure/cpu-time.suite.ts';
 import { matcherOf } from '../../fuse/path-patterns.ts';
@@ -32,7 +32,7 @@ const paths = fc.array(
   { minLength: 10, maxLength: 10 },
 );
 
-test('matcherOf() agrees with release 0.8, wherever a pattern lies in the words of bits', () => {
+test('matcherOf() agrees with 0.8, wherever a pattern lies in the words of bits', async () => {
   const lists = fc.array(pattern, { minLength: 1, maxLength: 3 });
   const property = fc.property(fc.nat(60), lists, paths, (offset, patterns, paths) => {
     const all = ['z'.repeat(offset + 1), ...patterns];
@@ -42,7 +42,7 @@ test('matcherOf() agrees with release 0.8, wherever a pattern lies in the words 
       paths.map((path) => expected.test(path)),
     );
   });
-  fc.assert(property, { seed: 1, numRuns: 1500 });
+  await fc.assert(property, { seed: 1, numRuns: 1500 });
 });
 
 test('matcherOf() skips a row of empty wildcards that spans several words of bits', () => {
@@ -50,7 +50,7 @@ test('matcherOf() skips a row of empty wildcards that spans several words of bit
   assert.deepEqual(['a/b', 'a/x/y/b', 'a/xb'].map(matches), [true, true, false]);
 });
 
-test('depthIn() agrees with release 0.8', () => {
+test('depthIn() agrees with release 0.8', async () => {
   const property = fc.property(pattern, paths, (text, paths) => {
     const expected = expressionOf([text]);
     const local = new LocalPattern(text);
@@ -60,7 +60,7 @@ test('depthIn() agrees with release 0.8', () => {
       assert.equal(local.depthIn(path), expected.test(path) ? last + 1 : 0, path);
     }
   });
-  fc.assert(property, { seed: 2, numRuns: 1000 });
+  await fc.assert(property, { seed: 2, numRuns: 1000 });
 });
 
 test('patterns that make other matchers backtrack take little time, also at every limit', () => {

@@ -1,6 +1,6 @@
 module clients
 
-go 1.21
+go 1.27
 
 require (
 	github.com/antlr4-go/antlr/v4 v4.13.0 // indirect
