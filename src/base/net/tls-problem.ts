@@ -66,7 +66,7 @@ function chainProblem(certificate: X509Certificate, code: string): string {
   return `the remote certificate was issued by an untrusted authority: ${issuer} (${code})`;
 }
 
-/** Formats a subject or issuer. Contrary to its types, Node 24 returns undefined for an empty one. */
+/** Formats a subject or issuer. Contrary to its types, Node 24 gives undefined if it is empty. */
 function oneLine(name: string | undefined): string {
   return name === undefined || name === '' ? 'an empty name' : name.replaceAll('\n', ', ');
 }

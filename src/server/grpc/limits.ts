@@ -6,12 +6,12 @@
  */
 
 import type { ServerHttp2Stream } from 'node:http2';
-import { setImmediate } from 'node:timers';
 
 import { ServerInterceptingCall, type ServerInterceptor, status } from '@grpc/grpc-js';
 
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { silentLogger } from '../../base/pure/logger.ts';
+import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import { ArrivingBody, type BodyBudget } from '../http/body-budget.ts';
 import { limitDecoding } from './decoding.ts';
 import { statusOf } from './status.ts';
@@ -68,7 +68,7 @@ export function limitCalls({ callsMax, arriving, unread }: CallLimits): ServerIn
       else {
         refuse('too many large messages are arriving at once');
         // Node 26 drops a status that is still unsent when its stream closes.
-        setImmediate(() => stream.close());
+        SYSTEM_CLOCK.defer(() => stream.close());
       }
     });
     const response = reservationOf(stream, unread);
