@@ -41,6 +41,13 @@ def opened(name, flags=0):
     return file
 
 
+def write_with(file, flag):
+    """Calls pwritev2, which a Python that was built for an older C library lacks."""
+    byte = ctypes.create_string_buffer(1)
+    vector = (ctypes.c_size_t * 2)(ctypes.addressof(byte), 1)
+    assert libc.pwritev2(file, vector, 1, ctypes.c_int64(1), flag) == 1
+
+
 def ways_to_sync(early):
     file = opened('file')
     folder = os.open('.', os.O_RDONLY)
@@ -55,8 +62,8 @@ def ways_to_sync(early):
         yield flag, lambda: os.write(synced, b'1')
     direct = opened('direct', os.O_DIRECT | os.O_DSYNC)
     yield 'O_DIRECT with O_DSYNC', lambda: os.write(direct, b'1')
-    for flag in ['RWF_SYNC', 'RWF_DSYNC']:
-        yield flag, lambda: os.pwritev(file, [b'1'], 1, getattr(os, flag))
+    for name, flag in [('RWF_SYNC', 4), ('RWF_DSYNC', 2)]:
+        yield name, lambda: write_with(file, flag)
     for journal in ['WAL', 'DELETE', 'TRUNCATE', 'PERSIST', 'MEMORY']:
         yield journal, committer(journal.lower(), journal, 'FULL')
     yield 'checkpoint', lambda: early.execute('PRAGMA wal_checkpoint').fetchall()
