@@ -18,10 +18,15 @@ const limits = {
   unread: new BodyBudget(1_500_000),
 };
 const Transaction = (call: Writable): void => void call.on('data', () => call.write({}));
+let queries = 0;
+const query = (): Promise<string[][]> => {
+  queries++;
+  return Promise.resolve([['x'.repeat(1_000_000)]]);
+};
 const listener = await listenGrpc('127.0.0.1:0', {
   services: [
     { ...SQL_SERVICE, handlers: { Transaction } },
-    ...resqliteServices(() => Promise.resolve([['x'.repeat(1_000_000)]]), silentLogger),
+    ...resqliteServices(query, silentLogger),
   ],
   interceptors: [limitCalls(limits)],
 });
@@ -58,6 +63,30 @@ test('limitCalls() refuses an incomplete message that exceeds the memory budget'
   assert.match(await refusalOf(stream), /too many large messages/);
   assert.equal(limits.arriving.bytes, 0);
   while (!stream.closed) await turn();
+});
+
+test('limitCalls() does not run a call that it has refused at its last bytes', async () => {
+  const outcomes = new Set<string>();
+  for (let length = 480_000; length < 620_000; length += 10_000) {
+    const head = Buffer.from([
+      0,
+      0,
+      0,
+      0,
+      0,
+      0x12,
+      length | 128,
+      (length >> 7) | 128,
+      length >> 14,
+    ]);
+    head.writeUInt32BE(length + 4, 1);
+    const before = queries;
+    const stream = begin().end(Buffer.concat([head, Buffer.alloc(length, 'q')]));
+    const isRefused = (await refusalOf(stream)).includes('too many large messages');
+    while (!stream.closed) await turn();
+    outcomes.add(`${isRefused ? 'refused' : 'answered'} after ${queries - before} runs`);
+  }
+  assert.deepEqual([...outcomes], ['answered after 1 runs', 'refused after 0 runs']);
 });
 
 test('limitCalls() refuses compressed messages', async () => {

@@ -59,7 +59,9 @@ export function limitCalls({ callsMax, arriving, unread }: CallLimits): ServerIn
       call.sendStatus(statusOf(error, silentLogger));
     };
     let hasBegun = false;
+    let isGivenUp = false;
     const request: ArrivingBody = new ArrivingBody(() => {
+      isGivenUp = true;
       stream.removeAllListeners('data');
       arriving.release(request);
       // The memory budget is used up, so close this stream. `refuse` tells the client that the call
@@ -103,13 +105,13 @@ export function limitCalls({ callsMax, arriving, unread }: CallLimits): ServerIn
           },
           onReceiveMessage: (message, next) => {
             if (method.requestStream) begin();
-            if (!stream.closed) next(message);
+            if (!isGivenUp && !stream.closed) next(message);
           },
           // A unary call starts only when the client half-closes the stream. Until then, its
           // request counts against the memory budget.
           onReceiveHalfClose: (next) => {
             begin();
-            if (!stream.closed) next();
+            if (!isGivenUp && !stream.closed) next();
           },
         });
       },
