@@ -41,7 +41,6 @@ jobs:
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/setup-go@v6
-        if: matrix.name == 'long-run'
         with:
           go-version: stable
           cache-dependency-path: test/long-run/porcupine/go.sum

@@ -101,7 +101,7 @@ Version: ${DEBIAN_VERSION}
 Architecture: ${PROCESSORS[processor]}
 Maintainer: ${MAINTAINER}
 Installed-Size: ${sizeKiB}
-Depends: libc6 (>= 2.28), libgcc-s1, libstdc++6, mount, passwd
+Depends: libatomic1, libc6 (>= 2.28), libgcc-s1, libstdc++6, mount, passwd
 Recommends: attr
 Section: database
 Priority: optional

@@ -6,8 +6,8 @@ import type { ReleasePart } from './part.ts';
 type Named<Name extends string> = Readonly<Record<Name, ReleasePart>>;
 
 /** Debian 12 has no Go that is recent enough for the long run's checker. */
-const NEED_GO = `go version | grep -E ' go1\\.(2[1-9]|[3-9][0-9])' && exit
-echo 'install Go 1.21 or newer'
+const NEED_GO = `go version | grep -E ' go1\\.(2[7-9]|[3-9][0-9])' && exit
+echo 'install Go 1.27 or newer'
 exit 1`;
 
 const NEED_CGROUP_V1 = `test -e /sys/fs/cgroup/memory/tasks && exit

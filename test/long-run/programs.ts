@@ -55,6 +55,6 @@ function buildPorcupine(file: string): void {
   try {
     execFileSync('go', ['build', '-buildvcs=false', '-o', file, '.'], { cwd, stdio: 'pipe' });
   } catch (cause) {
-    throw new Error(`the checker needs Go 1.21 or newer in PATH: ${messageOf(cause)}`, { cause });
+    throw new Error(`the checker needs Go 1.27 or newer in PATH: ${messageOf(cause)}`, { cause });
   }
 }

@@ -38,7 +38,7 @@ program=/usr/bin/quorlite
 install -m 755 quorlite "$program.new"
 if ! "$program.new" --version > /dev/null; then
   rm "$program.new"
-  fail "the executable does not run. It must be for $(uname -m), and needs glibc and libstdc++"
+  fail "the executable does not run. It needs $(uname -m), glibc, libstdc++ and libatomic"
 fi
 commit "$program"`;
 
