@@ -58,8 +58,8 @@ export class TypeCompiler {
     const base = join(ROOT, 'tsconfig.json');
     writeFileSync(tsconfig, JSON.stringify({ extends: base, compilerOptions, files, include: [] }));
     this.#api = new ts.API({ cwd: directory });
-    const snapshot = this.#api.updateSnapshot({ openProjects: [tsconfig] });
-    this.#project = present(snapshot.getProject(tsconfig));
+    const snapshot = this.#api.createSnapshot({ openProjects: [tsconfig] });
+    this.#project = present(snapshot.getConfiguredProject(tsconfig));
   }
 
   /** Returns the changes that can break a release's programs, and their type errors. */
