@@ -131,8 +131,11 @@ test('the volume of an application is readable on a full disk, and its files can
 
   await step('a commit waits for its scratch file, and other calls go on', async () => {
     leave(disk, { inodes: 0 });
-    const committing = sql('INSERT INTO t VALUES (zeroblob(3000000))');
-    await inVolume('until [ "$(stat -c %s app.db-wal)" -gt 3000000 ]; do sleep 0.1; done');
+    const insert = 'exec sqlite3 app.db "INSERT INTO t VALUES (zeroblob(3000000))"';
+    const committing = inVolume(`echo $$ > ../writer; ${insert}`);
+    // Some kernels make a `stat` of the WAL wait for its write, so this asks about the writer.
+    const written = '$(sed -n "s/^wchar: //p" /proc/$(cat ../writer)/io)';
+    await inVolume(`until [ "${written}" -gt 3000000 ]; do sleep 0.1; done`);
     assert.equal(await inVolume('cat logs/b; wc -c < one'), `b\n${2 * MIB}`);
     await free();
     await committing;
