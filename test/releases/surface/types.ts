@@ -150,6 +150,11 @@ class Comparison {
         ...this.#of(old.getTrueType(), now.getTrueType(), maker),
         ...this.#of(old.getFalseType(), now.getFalseType(), maker),
       ];
+    if (old.isIndexedAccessType() && now.isIndexedAccessType())
+      return [
+        ...this.#of(old.getObjectType(), now.getObjectType(), maker),
+        ...this.#of(old.getIndexType(), now.getIndexType(), maker),
+      ];
     if (old.isSubstitutionType() && now.isSubstitutionType())
       return this.#of(old.getBaseType(), now.getBaseType(), maker);
     if (isObject(old) && isObject(now) && !this.#isForeign(old))
