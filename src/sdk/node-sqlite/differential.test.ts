@@ -72,7 +72,8 @@ function playerOf({ DatabaseSync }: Pick<typeof original, 'DatabaseSync'>): Play
     columns: ({ slot }) => use(slot).columns(),
     text: ({ slot, given }) => [
       use(slot).run(...(given as [])),
-      [use(slot).sourceSQL, use(slot).expandedSQL],
+      // Node 26 spells an empty BLOB in another way.
+      [use(slot).sourceSQL, use(slot).expandedSQL.replaceAll('zeroblob(0)', "x''")],
     ],
     bigints: ({ slot, isOn }) => statements[slot]?.setReadBigInts(isOn),
     arrays: ({ slot, isOn }) => statements[slot]?.setReturnArrays(isOn),
