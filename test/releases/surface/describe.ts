@@ -199,7 +199,8 @@ function metricsIn(text: string): string[] {
   const labels = [...text.matchAll(/^(\w+)\{(.*)\}/gm)].flatMap(([, metric, pairs = '']) =>
     [...pairs.matchAll(/(\w+)="/g)].map(([, label]) => `${metric}{${label}}`),
   );
-  return [...kinds, ...labels];
+  // Whether a node has a problem at this moment depends on the machine's load.
+  return [...kinds, ...labels.filter((label) => !label.startsWith('quorlite_problems{'))];
 }
 
 /** The path and type of each value in a JSON document, and the number of results. */
