@@ -3,6 +3,8 @@ import path from 'node:path';
 
 import { isSystemError, nullIf } from '../base/system/failures.ts';
 import { checkSettingsPaths } from '../base/system/settings-file.ts';
+import { isVolumeMount } from './mount-sources.ts';
+import { readMountTable } from './mount-table.ts';
 
 /** Whether an absolute path must not be touched. */
 export type IsIgnored = (path: string) => boolean;
@@ -68,15 +70,16 @@ export async function* foldersUnder(
 
 /**
  * Resolves the symbolic links in an absolute path, which need not exist. Returns null if they form
- * a loop, or lead through an ignored path or a served folder.
+ * a loop, or lead through an ignored path, a served folder or a bind mount of one.
  */
 export function withoutLinks(file: string, isIgnored: IsIgnored): string | null {
   const names = file.split('/');
+  const served = servedPoints();
   let real = '/';
   let links = 0;
   for (let name = names.shift(); name !== undefined; name = names.shift()) {
     const next = path.join(real, name);
-    if (isServed(next) || isIgnored(next) || links > LINKS_MAX) return null;
+    if (served.has(next) || isIgnored(next) || links > LINKS_MAX) return null;
     if (isLink(next)) {
       const target = fs.readlinkSync(next);
       links++;
@@ -94,6 +97,16 @@ export function isLink(file: string): boolean {
   } catch {
     return false;
   }
+}
+
+/** Returns the served folders, and the other places at which their volumes are mounted now. */
+function servedPoints(): ReadonlySet<string> {
+  if (SERVED.size === 0) return SERVED;
+  const volumes = readMountTable('self').filter(isVolumeMount);
+  const own = volumes.filter(({ point }) => SERVED.has(point));
+  const devices = new Set(own.map(({ device }) => device));
+  const binds = volumes.filter(({ device }) => devices.has(device));
+  return SERVED.union(new Set(binds.map(({ point }) => point)));
 }
 
 async function entriesOf(folder: string): Promise<readonly fs.Dirent[]> {
