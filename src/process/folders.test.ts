@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { test } from 'node:test';
 
+import { checkSettingsPaths } from '../base/system/settings-file.ts';
 import { markServed, withoutLinks } from './folders.ts';
 
 const MOUNTS = `1 0 8:1 / / rw - ext4 /dev/vda rw
@@ -13,6 +14,8 @@ const MOUNTS = `1 0 8:1 / / rw - ext4 /dev/vda rw
 
 test('withoutLinks() touches no bind mount of a volume that this process serves', (t) => {
   using _served = markServed('/app/data');
+  // Other test files share this process.
+  t.after(() => checkSettingsPaths(() => {}));
   t.mock.method(fs, 'readFileSync', () => MOUNTS);
   const lstat = t.mock.method(fs, 'lstatSync', () => undefined);
   assert.equal(
