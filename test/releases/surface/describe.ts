@@ -199,7 +199,7 @@ function metricsIn(text: string): string[] {
   const labels = [...text.matchAll(/^(\w+)\{(.*)\}/gm)].flatMap(([, metric, pairs = '']) =>
     [...pairs.matchAll(/(\w+)="/g)].map(([, label]) => `${metric}{${label}}`),
   );
-  // Whether a node has a problem at this moment depends on the machine's load.
+  // A node has a problem only by chance. test/cluster/problem-kinds.test.ts checks those labels.
   return [...kinds, ...labels.filter((label) => !label.startsWith('quorlite_problems{'))];
 }
 
