@@ -1,12 +1,12 @@
 /** Options of V8 that save CPU time in processes that run many tests. */
 
+import { BUFFERS_APART_FLAGS } from '../../src/base/system/garbage.ts';
+
 /**
- * Each instance of SQLite has 8 MiB outside the heap. Without this flag, V8 marks the whole
- * heap after every few instances. A V8 that lacks the flag would refuse to start.
+ * Each instance of SQLite has 8 MiB outside the heap. Without these flags, V8 marks the whole
+ * heap after every few instances.
  */
-const FEWER_COLLECTIONS = /^(?:13\.6|14\.6)\./.test(process.versions.v8)
-  ? ['--external-memory-accounted-in-global-limit']
-  : [];
+const FEWER_COLLECTIONS = BUFFERS_APART_FLAGS;
 
 /** Most code is hot only for one test, which ends before the optimized version pays off. */
 const LATER_OPTIMIZING = [

@@ -13,6 +13,11 @@ const MEASURE_MS = 2;
 const MEASURE_MS_MAX = 16;
 const STEADY_BYTES = YOUNG_BUFFERS_BYTES_MAX / 32;
 
+/** The flags of `countBuffersApart`. A V8 that lacks the flag would print an error. */
+export const BUFFERS_APART_FLAGS: readonly string[] = /^(?:13\.6|14\.6)\./.test(process.versions.v8)
+  ? ['--external-memory-accounted-in-global-limit']
+  : [];
+
 let gc: ((options: object) => void) | null = null;
 let measureAt = -Infinity;
 let pauseMs = MEASURE_MS;
@@ -46,9 +51,7 @@ export function collectYoungBuffers(): void {
  * itself collect the buffers that die in the old generation.
  */
 export function countBuffersApart(): void {
-  // A V8 that lacks the flag would print an error.
-  if (/^(?:13\.6|14\.6)\./.test(process.versions.v8))
-    v8.setFlagsFromString('--external-memory-accounted-in-global-limit');
+  for (const flag of BUFFERS_APART_FLAGS) v8.setFlagsFromString(flag);
 }
 
 /** Collects this thread's garbage now. `last-resort` also returns empty pages to the system. */
