@@ -41,6 +41,15 @@ export function limitOldSpace(): void {
   v8.setFlagsFromString('--heap-growing-percent=100');
 }
 
+/**
+ * Makes V8 allocate all objects in the young generation. If a burst of requests outlives one
+ * collection, V8 otherwise allocates the objects of all later requests in the old generation. Each
+ * of those keeps its statements alive after the answer, so young collections take twice as long.
+ */
+export function disablePretenuring(): void {
+  v8.setFlagsFromString('--no-allocation-site-pretenuring');
+}
+
 /** Makes objects that survive, until V8 has enlarged the space. */
 function growNewSpace(): void {
   const filler = Buffer.alloc(FILLER_BYTES);

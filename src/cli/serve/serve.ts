@@ -26,7 +26,7 @@ import { isInstalledConfig } from '../machine/installed.ts';
 import { foreignFile } from '../obstacles.ts';
 import { ownFilesOf } from '../options/own-files.ts';
 import { SUPERVISED_VARIABLE } from '../processes.ts';
-import { limitNewSpace, limitOldSpace } from './heap.ts';
+import { disablePretenuring, limitNewSpace, limitOldSpace } from './heap.ts';
 import { type ServeOptions, serveOptions } from './options.ts';
 import { secretsOf } from './secrets.ts';
 import { ServiceManager } from './service-manager.ts';
@@ -95,6 +95,7 @@ export async function runNode(
   exitWithParent();
   limitNewSpace();
   limitOldSpace();
+  disablePretenuring();
   watchMemory(settings.logger);
   const asked = stopOnSignals();
   using manager = ServiceManager.find({ hasCommand: companion !== null, logger: settings.logger });
