@@ -2,32 +2,57 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { test } from 'node:test';
 
-import { checkSettingsPaths } from '../base/system/settings-file.ts';
-import { markServed, withoutLinks } from './folders.ts';
+import { loadSecrets } from '../base/net/cluster-secrets.ts';
+import { silentLogger } from '../base/pure/logger.ts';
+import { FileChanges } from '../base/system/file-changes.ts';
+import { SYSTEM_CLOCK } from '../base/system/system.ts';
+import { bindMounts, WITHOUT_MOUNTS as skip } from './bind-mounts.suite.ts';
+import { withoutLinks } from './folders.ts';
+import { resolveTrusted } from './pinned-path.ts';
 
-const MOUNTS = `1 0 8:1 / / rw - ext4 /dev/vda rw
-2 1 8:1 /app/data /app/data ro - ext4 /dev/vda rw
-3 2 0:50 / /app/data rw - fuse.quorlite data rw
-4 1 0:50 /uploads /app/second rw - fuse.quorlite data rw
-5 1 0:51 / /app/other rw - fuse.quorlite other rw
-`;
-
-test('withoutLinks() touches no bind mount of a volume that this process serves', (t) => {
-  using _served = markServed('/app/data');
-  // Other test files share this process.
-  t.after(() => checkSettingsPaths(() => {}));
-  t.mock.method(fs, 'readFileSync', () => MOUNTS);
-  const lstat = t.mock.method(fs, 'lstatSync', () => undefined);
-  assert.equal(
-    withoutLinks('/app/second/a', () => false),
-    null,
-  );
+test("withoutLinks() touches no mount of this node's volumes", { skip }, (t) => {
+  const { root } = bindMounts(t);
+  const resolve = (file: string): string | null => withoutLinks(`${root}/${file}`, () => false);
+  const lstat = t.mock.method(fs, 'lstatSync');
+  for (const file of ['data/a.db', 'second/a.db', 'earlier/a.db', 'single.db', 'link.db'])
+    assert.equal(resolve(file), null, file);
+  const touched = lstat.mock.calls.map((call) => String(call.arguments[0]));
   assert.deepEqual(
-    lstat.mock.calls.map((call) => call.arguments[0]),
-    ['/', '/app'],
+    touched.filter((file) => file.startsWith(`${root}/`)),
+    [`${root}/link.db`],
   );
-  assert.equal(
-    withoutLinks('/app/other/a', () => false),
-    '/app/other/a',
-  );
+  assert.equal(resolve('other/a.db'), `${root}/other/a.db`);
+});
+
+test("resolveTrusted() leads to a mount of this node's volumes, and not into it", { skip }, (t) => {
+  const { root, tableReads } = bindMounts(t);
+  assert.equal(resolveTrusted(`${root}/second`), `${root}/second`);
+  assert.equal(tableReads(), 1);
+  // Only root asks for the attributes of the last name.
+  const single = process.geteuid?.() === 0 ? ['single.db'] : [];
+  for (const file of ['data/a.db', 'second/a.db', 'link.db', ...single])
+    assert.throws(() => resolveTrusted(`${root}/${file}`), /is a volume, which its node/, file);
+  assert.equal(resolveTrusted(`${root}/other/a.db`), `${root}/other/a.db`);
+});
+
+test('FileChanges stops looking at a file when its link leads into a volume', { skip }, (t) => {
+  const { root, tableReads } = bindMounts(t);
+  let nowMs = 0;
+  t.mock.method(SYSTEM_CLOCK, 'now', () => nowMs);
+  fs.symlinkSync('other/a.db', `${root}/key`);
+  const changes = new FileChanges([`${root}/other/a.db`, `${root}/key`]);
+  fs.unlinkSync(`${root}/key`);
+  fs.symlinkSync('second/a.db', `${root}/key`);
+  nowMs += 1000;
+  assert.equal(changes.poll(), true);
+  fs.appendFileSync(`${root}/second/a.db`, 'more');
+  nowMs += 1000;
+  assert.equal(changes.poll(), false);
+  assert.equal(changes.poll(), false);
+  assert.equal(tableReads(), 3);
+});
+
+test('loadSecrets() refuses a path in a volume before it looks at the file', { skip }, (t) => {
+  const file = `${bindMounts(t).root}/second/missing`;
+  assert.throws(() => loadSecrets({ secret: null, file }, silentLogger), /is in a volume/);
 });

@@ -1,9 +1,19 @@
+/**
+ * Looks at paths that a user or an application has chosen.
+ *
+ * A node's main thread makes no blocking call at or below a *served point*, because the answer may
+ * need that thread. `ServedPoints` alone says where those are. Ask it before such a path is used,
+ * through the functions of this file, `pinned-path.ts` or `settings-file.ts`.
+ */
+
 import fs from 'node:fs';
 import path from 'node:path';
 
+import { QuorliteError } from '../base/pure/errors.ts';
 import { isSystemError, nullIf } from '../base/system/failures.ts';
-import { checkSettingsPaths } from '../base/system/settings-file.ts';
-import { isVolumeMount } from './mount-sources.ts';
+import { setSettingsCheck } from '../base/system/settings-file.ts';
+import { nodePartOf } from './mark.ts';
+import { isSourceOf } from './mount-sources.ts';
 import { readMountTable } from './mount-table.ts';
 
 /** Whether an absolute path must not be touched. */
@@ -15,6 +25,11 @@ export interface Folder {
   readonly entries: readonly fs.Dirent[];
 }
 
+/** Where the resolution of a path has ended. */
+type Resolution =
+  | { readonly kind: 'resolved'; readonly real: string }
+  | { readonly kind: 'served' | 'ignored' | 'loop' };
+
 /** A walk ends after this many folders, and reads this many entries of each. */
 export const FOLDERS_MAX = 1000;
 const ENTRIES_MAX = 10_000;
@@ -25,23 +40,55 @@ export const LINKS_MAX = 40;
 /** Folders that are large and hold no data of an application. */
 const SKIPPED = /^\/(?:proc|sys|dev|usr\/(?:lib|share))$|\/(?:node_modules|site-packages|\.git)$/;
 
-/** The folders at which this process serves a volume. A blocking call there would never return. */
-const SERVED = new Set<string>();
+/** The folders that are reserved for the volumes of this process, whether mounted or not. */
+const VOLUME_FOLDERS = new Set<string>();
+
+/** How the marks of this process's mounts begin. */
+const MARK_PREFIXES = new Set<string>();
+
+/**
+ * The folders of this process's volumes, and each other folder or file at which a part of one is
+ * mounted. It reads the table of mounts at most once, so make a new one for each operation.
+ */
+export class ServedPoints {
+  #mounts: ReadonlySet<string> | null = null;
+
+  /** Whether exactly this path is a served point. It must have no symbolic links. */
+  has(point: string): boolean {
+    return VOLUME_FOLDERS.has(point) || this.hasMount(point);
+  }
+
+  /** Like `has`, without the folders at which nothing is mounted. */
+  hasMount(point: string): boolean {
+    this.#mounts ??= readOwnMounts();
+    return this.#mounts.has(point);
+  }
+
+  /** Whether a path is at or below a served point, or has a link that leads through one. */
+  covers(file: string): boolean {
+    if (VOLUME_FOLDERS.size + MARK_PREFIXES.size === 0) return false;
+    return resolveLinks(path.resolve(file), () => false, this).kind === 'served';
+  }
+}
 
 /** Keeps this process from looking into `folder`, until the result is disposed of. */
 export function markServed(folder: string): Disposable {
-  SERVED.add(folder);
-  // A sink can name its certificates at any time.
-  checkSettingsPaths((file) => {
-    if (withoutLinks(path.resolve(file), () => false) === null)
-      throw new Error(`${file} is in a volume, which a node cannot read. Move it elsewhere`);
-  });
-  return { [Symbol.dispose]: () => SERVED.delete(folder) };
+  return addServed(VOLUME_FOLDERS, folder);
 }
 
-/** Whether `markServed` holds for exactly this path. */
-export function isServed(folder: string): boolean {
-  return SERVED.has(folder);
+/** Like `markServed`, for all mounts of the node that has made `mark`, wherever they are bound. */
+export function markServedMounts(mark: string): Disposable {
+  return addServed(MARK_PREFIXES, nodePartOf(mark));
+}
+
+/** Whether `markServed` holds for exactly this path. Other paths can be served points too. */
+export function isVolumeFolder(folder: string): boolean {
+  return VOLUME_FOLDERS.has(folder);
+}
+
+/** @throws {QuorliteError} `invalid-request` if a served point covers `file` */
+export function checkNotServed(file: string): void {
+  if (new ServedPoints().covers(file)) throw new QuorliteError('invalid-request', inVolume(file));
 }
 
 /**
@@ -51,11 +98,12 @@ export function isServed(folder: string): boolean {
 export async function* foldersUnder(
   root: string,
   isIgnored: IsIgnored,
+  served: ServedPoints,
 ): AsyncGenerator<Folder & { readonly given: string }> {
   const seen = new Set<string>();
   const queue = [root];
   for (const given of queue) {
-    const real = withoutLinks(given, isIgnored);
+    const real = withoutLinks(given, isIgnored, served);
     if (real === null || seen.has(real) || SKIPPED.test(real)) continue;
     seen.add(real);
     const entries = await entriesOf(real).catch(nullIf(isSystemError));
@@ -70,24 +118,15 @@ export async function* foldersUnder(
 
 /**
  * Resolves the symbolic links in an absolute path, which need not exist. Returns null if they form
- * a loop, or lead through an ignored path, a served folder or a bind mount of one.
+ * a loop, or lead through an ignored path or a served point.
  */
-export function withoutLinks(file: string, isIgnored: IsIgnored): string | null {
-  const names = file.split('/');
-  const served = servedPoints();
-  let real = '/';
-  let links = 0;
-  for (let name = names.shift(); name !== undefined; name = names.shift()) {
-    const next = path.join(real, name);
-    if (served.has(next) || isIgnored(next) || links > LINKS_MAX) return null;
-    if (isLink(next)) {
-      const target = fs.readlinkSync(next);
-      links++;
-      names.unshift(...target.split('/'));
-      if (path.isAbsolute(target)) real = '/';
-    } else real = next;
-  }
-  return real;
+export function withoutLinks(
+  file: string,
+  isIgnored: IsIgnored,
+  served: ServedPoints = new ServedPoints(),
+): string | null {
+  const resolution = resolveLinks(file, isIgnored, served);
+  return resolution.kind === 'resolved' ? resolution.real : null;
 }
 
 /** Whether `file` is a symbolic link. A path that cannot be reached is none. */
@@ -99,14 +138,46 @@ export function isLink(file: string): boolean {
   }
 }
 
-/** Returns the served folders, and the other places at which their volumes are mounted now. */
-function servedPoints(): ReadonlySet<string> {
-  if (SERVED.size === 0) return SERVED;
-  const volumes = readMountTable('self').filter(isVolumeMount);
-  const own = volumes.filter(({ point }) => SERVED.has(point));
-  const devices = new Set(own.map(({ device }) => device));
-  const binds = volumes.filter(({ device }) => devices.has(device));
-  return SERVED.union(new Set(binds.map(({ point }) => point)));
+function resolveLinks(file: string, isIgnored: IsIgnored, served: ServedPoints): Resolution {
+  const names = file.split('/');
+  let real = '/';
+  let links = 0;
+  for (let name = names.shift(); name !== undefined; name = names.shift()) {
+    const next = path.join(real, name);
+    if (served.has(next)) return { kind: 'served' };
+    if (isIgnored(next)) return { kind: 'ignored' };
+    if (links > LINKS_MAX) return { kind: 'loop' };
+    if (isLink(next)) {
+      const target = fs.readlinkSync(next);
+      links++;
+      names.unshift(...target.split('/'));
+      if (path.isAbsolute(target)) real = '/';
+    } else real = next;
+  }
+  return { kind: 'resolved', real };
+}
+
+function addServed(known: Set<string>, value: string): Disposable {
+  known.add(value);
+  // A sink can name its certificates at any time, and any link can change.
+  setSettingsCheck((files) => {
+    const served = new ServedPoints();
+    const covered = files.find((file) => served.covers(file));
+    if (covered !== undefined) throw new Error(inVolume(covered));
+  });
+  return { [Symbol.dispose]: () => known.delete(value) };
+}
+
+function readOwnMounts(): ReadonlySet<string> {
+  if (MARK_PREFIXES.size === 0) return new Set();
+  const own = readMountTable('self').filter((mount) =>
+    MARK_PREFIXES.values().some((prefix) => isSourceOf(mount, prefix)),
+  );
+  return new Set(own.map(({ point }) => point));
+}
+
+function inVolume(file: string): string {
+  return `${file} is in a volume, which a node cannot read. Move it elsewhere`;
 }
 
 async function entriesOf(folder: string): Promise<readonly fs.Dirent[]> {

@@ -29,6 +29,11 @@ export function attachedPrefixOf(directory: string): string {
   return prefixOf(directory, ' attached');
 }
 
+/** Returns the part of a mark that stands for its node. */
+export function nodePartOf(mark: string): string {
+  return mark.slice(0, 1 + PART_DIGITS);
+}
+
 /** Returns `prefix` with the digits of a mount or of its command, and none that is `taken`. */
 export function extendMark(
   prefix: string,

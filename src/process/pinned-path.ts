@@ -11,7 +11,7 @@ import path from 'node:path';
 
 import { QuorliteError } from '../base/pure/errors.ts';
 import { O_PATH } from '../base/system/open-flags.ts';
-import { isServed, LINKS_MAX } from './folders.ts';
+import { LINKS_MAX, ServedPoints } from './folders.ts';
 
 /** A file or directory that stays the same until its disposal, whatever happens to its names. */
 export interface PinnedPath extends Disposable {
@@ -139,6 +139,7 @@ class PathWalk {
   /** The names to come. Each foreign link follows the names of its target. */
   readonly #steps: (string | ForeignLink)[] = [];
   readonly #opened: PinnedPath[] = [];
+  readonly #served = new ServedPoints();
   #links = 0;
   #made = 0;
 
@@ -169,7 +170,7 @@ class PathWalk {
     let parent = current;
     for (let step = this.#steps.shift(); step !== undefined; step = this.#steps.shift()) {
       if (typeof step !== 'string') {
-        checkTarget(step, [parent, current]);
+        this.#checkTarget(step, [parent, current]);
         continue;
       }
       const next = this.#enter(current, step);
@@ -191,8 +192,7 @@ class PathWalk {
 
   /** Returns where the walk goes on, or null if the rest of the path is only assumed. */
   #enter(directory: PinnedPath, name: string): PinnedPath | null {
-    if (isServed(directory.real))
-      throw new Error(`${directory.real} is a volume, which its node cannot read`);
+    if (this.#served.has(directory.real)) throw unreadable(directory.real);
     try {
       return this.#open(directory, name);
     } catch (error) {
@@ -227,6 +227,8 @@ class PathWalk {
     } catch (error) {
       if (codeOf(error) !== 'ENOTDIR') throw error;
     }
+    // A single file of a volume can be mounted too, and `fstat` would ask for its attributes.
+    if (this.#served.hasMount(real)) throw unreadable(real);
     const descriptor = fs.openSync(file, O_PATH | O_NOFOLLOW);
     const pinned = this.#keep(descriptor, real);
     const link = fs.fstatSync(descriptor, { bigint: true });
@@ -253,15 +255,17 @@ class PathWalk {
     return directory;
   }
 
+  #checkTarget(link: ForeignLink, [parent, target]: readonly [PinnedPath, PinnedPath]): void {
+    const isOwn = (file: PinnedPath): boolean =>
+      !this.#served.has(file.real) && belongsTo(file, link);
+    if (!isOwn(parent) && !isOwn(target)) throw foreign(link, target.real);
+  }
+
   #keep(descriptor: number, real: string): PinnedPath {
     const pinned = pinOf(descriptor, real);
     this.#opened.push(pinned);
     return pinned;
   }
-}
-
-function checkTarget(link: ForeignLink, [parent, target]: readonly [PinnedPath, PinnedPath]): void {
-  if (!belongsTo(parent, link) && !belongsTo(target, link)) throw foreign(link, target.real);
 }
 
 function checkMissing(link: ForeignLink, directory: PinnedPath, name: string): void {
@@ -271,11 +275,15 @@ function checkMissing(link: ForeignLink, directory: PinnedPath, name: string): v
 /** A dead mount has no owner, and nothing can be read or written there. */
 function belongsTo(file: PinnedPath, { uid, forUid }: ForeignLink): boolean {
   try {
-    return !isServed(file.real) && [uid, forUid].includes(fs.statSync(file.path).uid);
+    return [uid, forUid].includes(fs.statSync(file.path).uid);
   } catch (error) {
     if (codeOf(error) === 'ENOTCONN') return true;
     throw error;
   }
+}
+
+function unreadable(point: string): Error {
+  return new Error(`${point} is a volume, which its node cannot read`);
 }
 
 function foreign({ link, uid }: ForeignLink, target: string): QuorliteError {

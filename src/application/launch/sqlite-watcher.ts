@@ -15,8 +15,15 @@ import { unprotectedProblem } from '../../base/pure/problems/views.ts';
 import { isSystemError, nullIf } from '../../base/system/failures.ts';
 import { Scope } from '../../base/system/scope.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
-import { FOLDERS_MAX, foldersUnder, type IsIgnored, withoutLinks } from '../../process/folders.ts';
+import {
+  FOLDERS_MAX,
+  foldersUnder,
+  type IsIgnored,
+  ServedPoints,
+  withoutLinks,
+} from '../../process/folders.ts';
 import { inspectProcesses } from '../../process/process-thread.ts';
+import type { CommandFiles } from '../../process/processes.ts';
 import { FILE_HEADER_BYTES, isDatabase } from '../../sqlite/load/file-header.ts';
 
 /** What a `SqliteWatcher` watches, and where it reports. */
@@ -62,7 +69,7 @@ export class SqliteWatcher implements AsyncDisposable {
   /** Resolves when the folders are watched. Call it before the command starts. */
   static async start(options: SqliteWatcherOptions): Promise<SqliteWatcher> {
     const watcher = new SqliteWatcher(options);
-    await watcher.#watchTree(options.directory);
+    await watcher.#watchTree(options.directory, new ServedPoints());
     watcher.#running = watcher.#run();
     return watcher;
   }
@@ -106,16 +113,19 @@ export class SqliteWatcher implements AsyncDisposable {
     const { remedy, logger } = this.#options;
     const command = this.#command;
     try {
-      for (const created of take(this.#created)) await this.#watchTree(created);
-      if (command !== null) await this.#scanProcesses(command.pid);
+      const files = command && (await inspectProcesses('filesOfCommand', command.pid));
+      // The mounts are read after the files, so that they include each one with such a file.
+      const served = new ServedPoints();
+      for (const created of take(this.#created)) await this.#watchTree(created, served);
+      if (files !== null) await this.#scanFiles(files, served);
       for (const file of take(this.#used)) {
-        const writtenMs = await this.#writtenMs(file);
+        const writtenMs = await this.#writtenMs(file, served);
         if (command === null || writtenMs === null || writtenMs < command.sinceMs) continue;
         if (this.#reported.size === PENDING_MAX) break;
         this.#reported.add(file);
       }
       for (const file of this.#reported) {
-        if ((await this.#writtenMs(file)) !== null) continue;
+        if ((await this.#writtenMs(file, served)) !== null) continue;
         this.#reported.delete(file);
       }
     } catch (error) {
@@ -125,28 +135,27 @@ export class SqliteWatcher implements AsyncDisposable {
     problemsOf(logger).replace(this, files.map(unprotectedProblem));
   }
 
-  async #scanProcesses(root: number): Promise<void> {
+  async #scanFiles(files: CommandFiles, served: ServedPoints): Promise<void> {
     const open = new Map<string, number>();
-    const files = await inspectProcesses('filesOfCommand', root);
-    for (const file of files.named) this.#watch(path.dirname(file));
+    for (const file of files.named) this.#watch(path.dirname(file), served);
     for (const { path: file, isLocked } of files.open) {
-      const writtenMs = await this.#writtenMs(file);
+      const writtenMs = await this.#writtenMs(file, served);
       if (writtenMs === null) continue;
       open.set(file, writtenMs);
-      this.#watch(path.dirname(file));
+      this.#watch(path.dirname(file), served);
       // A file that keeps changing without a lock or a journal is a copy that is being made.
       if (isLocked || this.#open.get(file) === writtenMs) this.#used.add(file);
     }
     this.#open = open;
   }
 
-  async #watchTree(root: string): Promise<void> {
-    for await (const folder of foldersUnder(root, this.#options.isIgnored))
-      this.#watch(folder.path);
+  async #watchTree(root: string, served: ServedPoints): Promise<void> {
+    for await (const folder of foldersUnder(root, this.#options.isIgnored, served))
+      this.#watch(folder.path, served);
   }
 
-  #watch(given: string): void {
-    const folder = withoutLinks(given, this.#options.isIgnored);
+  #watch(given: string, served: ServedPoints): void {
+    const folder = withoutLinks(given, this.#options.isIgnored, served);
     if (folder === null || this.#watched.has(folder) || this.#watched.size === WATCHED_MAX) return;
     try {
       const watcher = fs.watch(folder, { persistent: false }, (event, name) => {
@@ -175,8 +184,8 @@ export class SqliteWatcher implements AsyncDisposable {
   }
 
   /** Returns when a SQLite file was last written. Null for any other file, or an ignored one. */
-  async #writtenMs(file: string): Promise<number | null> {
-    if (withoutLinks(file, this.#options.isIgnored) !== file) return null;
+  async #writtenMs(file: string, served: ServedPoints): Promise<number | null> {
+    if (withoutLinks(file, this.#options.isIgnored, served) !== file) return null;
     const found = await fs.promises.lstat(file).catch(nullIf(isSystemError));
     if (found?.isFile() !== true) return null;
     await using handle = await fs.promises.open(file).catch(nullIf(isSystemError));

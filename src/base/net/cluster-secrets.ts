@@ -9,7 +9,7 @@ import type { Logger } from '../pure/logger.ts';
 import { problemsOf } from '../pure/problems/list.ts';
 import { fileOperand, sh } from '../pure/sh.ts';
 import { FileChanges } from '../system/file-changes.ts';
-import { readSettingsFile } from '../system/settings-file.ts';
+import { checkSettingsPaths, readSettingsFile } from '../system/settings-file.ts';
 
 /** The secrets that a node accepts. */
 export interface ClusterSecrets {
@@ -101,6 +101,7 @@ function readSecrets(file: string, logger: Logger): readonly string[] {
 
 function readText(file: string, logger: Logger): string {
   try {
+    checkSettingsPaths([file]);
     const status = statSync(file);
     if (!status.isFile() || status.size > FILE_BYTES_MAX)
       throw new Error(`it must be a regular file of at most ${FILE_BYTES_MAX} bytes`);

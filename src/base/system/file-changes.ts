@@ -1,6 +1,7 @@
 import { statSync } from 'node:fs';
 
 import { messageOf } from '../pure/errors.ts';
+import { checkSettingsPaths } from './settings-file.ts';
 import { SYSTEM_CLOCK } from './system.ts';
 
 /** Minimum interval between two looks at the files. */
@@ -17,7 +18,7 @@ export class FileChanges {
 
   constructor(paths: readonly string[]) {
     this.#paths = paths;
-    this.#stamp = paths.map(stampOf).join();
+    this.#stamp = stampOfAll(paths);
   }
 
   /** Returns true once for each change. */
@@ -26,9 +27,18 @@ export class FileChanges {
     if (nowMs - this.#checkedAtMs < CHECK_INTERVAL_MS) return false;
     this.#checkedAtMs = nowMs;
     const before = this.#stamp;
-    this.#stamp = this.#paths.map(stampOf).join();
+    this.#stamp = stampOfAll(this.#paths);
     return this.#stamp !== before;
   }
+}
+
+function stampOfAll(paths: readonly string[]): string {
+  try {
+    checkSettingsPaths(paths);
+  } catch (error) {
+    return messageOf(error);
+  }
+  return paths.map(stampOf).join();
 }
 
 function stampOf(path: string): string {

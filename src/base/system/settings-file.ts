@@ -2,11 +2,16 @@ import { readFileSync } from 'node:fs';
 
 import { decodeTextFile } from '../pure/text-file.ts';
 
-let checkPath: (path: string) => void = () => {};
+let checkPaths: (paths: readonly string[]) => void = () => {};
 
-/** From now on, calls `check` before a file is read. That throws to refuse it. */
-export function checkSettingsPaths(check: (path: string) => void): void {
-  checkPath = check;
+/** From now on, calls `check` before files of settings are touched. That throws to refuse them. */
+export function setSettingsCheck(check: (paths: readonly string[]) => void): void {
+  checkPaths = check;
+}
+
+/** Call it before any other file call on the paths of settings. @throws if one is refused */
+export function checkSettingsPaths(paths: readonly string[]): void {
+  checkPaths(paths);
 }
 
 /**
@@ -16,12 +21,12 @@ export function checkSettingsPaths(check: (path: string) => void): void {
  * @throws if it cannot be read. The message names the line of an invalid byte, and quotes nothing.
  */
 export function readSettingsFile(path: string): string {
-  checkPath(path);
+  checkSettingsPaths([path]);
   return decodeTextFile(readFileSync(path));
 }
 
 /** Reads certificates or a key. PEM is ASCII, so the text around it may have any encoding. */
 export function readPemFile(path: string): string {
-  checkPath(path);
+  checkSettingsPaths([path]);
   return decodeTextFile(readFileSync(path), 'latin1');
 }

@@ -5,6 +5,7 @@ import type { ApplicationFiles } from '../../application/supervisor/files.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Tenure } from '../../cluster/control/tenure.ts';
 import type { UnixAccount } from '../../process/account.ts';
+import { checkNotServed } from '../../process/folders.ts';
 import { resolveTrusted } from '../../process/pinned-path.ts';
 import type { DriverDatabases } from '../../server/driver/client.ts';
 import { pinFor } from './local-files.ts';
@@ -23,10 +24,13 @@ export function databasesOf(
   }: { readonly onMisled: () => Promise<void>; readonly account: UnixAccount | null },
 ): DriverDatabases {
   const pin = pinFor(account);
-  const locate = (file: string): string =>
-    account === null ? fs.realpathSync(file) : resolveTrusted(file, account.uid);
+  const locate = (file: string): string => {
+    checkNotServed(file);
+    return account === null ? fs.realpathSync(file) : resolveTrusted(file, account.uid);
+  };
   return {
     find: async (file, access) => {
+      checkNotServed(file);
       if (!fs.existsSync(path.dirname(file)))
         throw new QuorliteError('invalid-request', `the directory of ${file} does not exist`);
       const opened = await files.open(file, access);

@@ -10,7 +10,15 @@ import type { Logger } from '../../base/pure/logger.ts';
 import { readKeepingLocks } from '../../base/system/read-keeping-locks.ts';
 import { placeholderText, readPlaceholder } from '../../cluster/databases/placeholder.ts';
 import type { UnixAccount } from '../../process/account.ts';
-import { FOLDERS_MAX, foldersUnder, isLink, withoutLinks } from '../../process/folders.ts';
+import {
+  checkNotServed,
+  type Folder,
+  FOLDERS_MAX,
+  foldersUnder,
+  isLink,
+  ServedPoints,
+  withoutLinks,
+} from '../../process/folders.ts';
 import { pinPath, resolveTrusted } from '../../process/pinned-path.ts';
 import { isAlwaysLocal, isLocal } from '../../sdk/driver/store/link.ts';
 import { isDatabase } from '../../sqlite/load/file-header.ts';
@@ -88,14 +96,14 @@ export class DiskFiles implements LocalFiles {
   locate(file: string): string {
     const real = withoutLinks(this.#resolve(file), () => false);
     if (real !== null) return real;
+    checkNotServed(this.#resolve(file));
     throw new QuorliteError('invalid-request', `the symbolic links in ${file} form a loop`);
   }
 
   async entryAt(file: string): Promise<FileEntry> {
+    const located = this.locate(file);
     const real =
-      this.#owner === null
-        ? this.locate(file)
-        : resolveTrusted(this.#resolve(file), this.#owner.uid);
+      this.#owner === null ? located : resolveTrusted(this.#resolve(file), this.#owner.uid);
     const found = fs.statSync(real, { throwIfNoEntry: false });
     if (found?.isFile() === false) return { kind: 'other' };
     if (found === undefined || found.size === 0) return { kind: 'missing' };
@@ -108,19 +116,22 @@ export class DiskFiles implements LocalFiles {
 
   /** Judges by size alone. A file that it names in vain only makes the cluster wait for it. */
   async filesIn(folder: string): Promise<readonly string[] | null> {
-    const absolute = this.#resolve(folder);
-    const names = fs.existsSync(absolute) ? await fs.promises.readdir(absolute) : [];
-    if (names.length > FILES_MAX) return null;
-    const found = names.filter((name) => mayBeDatabase(path.join(absolute, name)));
-    return found.map((name) => path.join(folder, name));
+    const real = withoutLinks(this.#resolve(folder), () => false);
+    if (real === null || !fs.existsSync(real)) return [];
+    const entries = await fs.promises.readdir(real, { withFileTypes: true });
+    if (entries.length > FILES_MAX) return null;
+    const names = possibleDatabasesIn({ path: real, entries }, new ServedPoints());
+    return names.map((name) => path.join(folder, name));
   }
 
   async inventory(): Promise<readonly string[] | null> {
     const files: string[] = [];
     let folders = 0;
-    for await (const { given, entries } of foldersUnder(this.#directory, () => false)) {
-      const paths = entries.map(({ name }) => path.join(given, name));
-      files.push(...paths.filter(mayBeDatabase).map((file) => this.shorten(file)));
+    const served = new ServedPoints();
+    for await (const folder of foldersUnder(this.#directory, () => false, served)) {
+      const { given, entries } = folder;
+      const names = possibleDatabasesIn(folder, served);
+      files.push(...names.map((name) => this.shorten(path.join(given, name))));
       folders += entries.filter((entry) => !entry.isFile()).length;
       if (folders >= FOLDERS_MAX || Math.max(files.length, entries.length) >= FILES_MAX)
         return null;
@@ -270,6 +281,16 @@ export function stampOf(real: string): string | null {
       : `${found.ino} ${found.size} ${found.ctimeMs}`;
   });
   return file === null || wal === null ? file : `${file} ${wal}`;
+}
+
+/** Returns the names of a folder's entries that may be SQLite files, outside the volumes. */
+function possibleDatabasesIn(folder: Folder, served: ServedPoints): string[] {
+  const found = folder.entries.filter((entry) => {
+    const file = path.join(folder.path, entry.name);
+    const isServed = entry.isSymbolicLink() ? served.covers(file) : served.has(file);
+    return !isServed && mayBeDatabase(file);
+  });
+  return found.map(({ name }) => name);
 }
 
 function mayBeDatabase(file: string): boolean {

@@ -6,7 +6,7 @@ import nodeTls from 'node:tls';
 import { knownAuthorities } from '../../base/net/authorities.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import type { Fields } from '../../base/pure/fields.ts';
-import { readPemFile } from '../../base/system/settings-file.ts';
+import { checkSettingsPaths, readPemFile } from '../../base/system/settings-file.ts';
 import type { TlsOptions } from './http.ts';
 
 /** The values for the fields that `tls_config` lacks. */
@@ -54,12 +54,12 @@ function pemIn(sub: Fields, name: 'ca' | 'cert' | 'key', defaults: TlsDefaults):
 function directoryIn(sub: Fields, defaults: TlsDefaults): readonly string[] {
   const directory = sub.text('ca_path', '') || (defaults.ca_path ?? '');
   if (directory === '') return [];
-  return read(sub, 'ca_path', () =>
-    readdirSync(directory)
-      .map((name) => path.join(directory, name))
-      .filter((file) => statSync(file).isFile())
-      .map((file) => readPemFile(file)),
-  );
+  return read(sub, 'ca_path', () => {
+    checkSettingsPaths([directory]);
+    const files = readdirSync(directory).map((name) => path.join(directory, name));
+    checkSettingsPaths(files);
+    return files.filter((file) => statSync(file).isFile()).map((file) => readPemFile(file));
+  });
 }
 
 function read<T>(sub: Fields, name: string, reader: () => T): T {

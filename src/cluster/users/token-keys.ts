@@ -3,7 +3,7 @@ import { statSync } from 'node:fs';
 
 import { checkKeyMode } from '../../base/net/tls-credentials.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
-import { readPemFile } from '../../base/system/settings-file.ts';
+import { checkSettingsPaths, readPemFile } from '../../base/system/settings-file.ts';
 
 /** A token that is not valid is tried with each key. */
 const KEYS_MAX = 16;
@@ -28,6 +28,7 @@ export interface TokenKeys {
  */
 export function readTokenKeys(path: string): TokenKeys {
   try {
+    checkSettingsPaths([path]);
     if (statSync(path).size > FILE_BYTES_MAX)
       throw new Error(`the file is larger than ${FILE_BYTES_MAX} bytes`);
     const keys = keysIn(readPemFile(path).trim());

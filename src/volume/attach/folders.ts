@@ -4,7 +4,7 @@ import path from 'node:path';
 
 import { must } from '../../base/pure/assert.ts';
 import { SerialByKey } from '../../base/system/serial.ts';
-import { isLink, isServed, withoutLinks } from '../../process/folders.ts';
+import { isLink, isVolumeFolder, withoutLinks } from '../../process/folders.ts';
 import { resolveTrusted } from '../../process/pinned-path.ts';
 import {
   type FolderGuard,
@@ -48,9 +48,9 @@ export class MountFolders {
     const parent = withoutLinks(path.dirname(directory), isMounted);
     if (parent === null) throw mountRefusal(`${directory} is in a volume. Choose another folder`);
     const folder = path.join(resolveTrusted(path.dirname(directory)), path.basename(directory));
-    if (!this.#claimed.has(folder) && isServed(folder))
+    if (!this.#claimed.has(folder) && isVolumeFolder(folder))
       throw mountRefusal(`${folder} is a folder of quorlite run. Choose another folder`);
-    if (!isServed(folder) && !isMounted(folder) && isLink(folder))
+    if (!isVolumeFolder(folder) && !isMounted(folder) && isLink(folder))
       throw mountRefusal(`${folder} is a symbolic link. Give its target`);
     return folder;
   }

@@ -14,6 +14,7 @@ import { stderr } from '../../base/system/stdio.ts';
 import { SYSTEM_ENVIRONMENT } from '../../base/system/system-programs.ts';
 import type { InstanceSite } from '../../process/command.ts';
 import type { JobAccess } from '../../process/entrance.ts';
+import { markServedMounts } from '../../process/folders.ts';
 import { AwaitedCountFile } from '../fuse/awaited-counts.ts';
 import {
   countsMessages,
@@ -79,6 +80,8 @@ export class Mount {
     this.failed = this.#scope.signal;
     this.disconnected = this.#disconnection.signal;
     this.#plan = plan;
+    // This is never undone: a bind mount can outlast `close`, and its calls may still wait.
+    markServedMounts(plan.mark);
     this.#child = spawn(program, rest, {
       cwd: '/',
       detached: true,
