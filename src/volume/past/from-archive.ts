@@ -40,7 +40,7 @@ export interface ArchiveRequest {
 
 /** The latest complete moment up to the one that was asked for. */
 export interface ArchivedMoment extends VolumeMoment<Keyed> {
-  /** Set if the archive lacks a part of what followed. */
+  /** Set if the archive lacks, or may lack, a part of what followed. */
   readonly warning: string | null;
   /** Whether the cause of that is a damaged object. */
   readonly isDamaged: boolean;
@@ -57,6 +57,15 @@ export async function momentFromArchive(
   const found = await search(source, request);
   if (found.lack === null) return { ...found, warning: null, shortfall: null };
   const time = timeText(found.clockMs);
+  const isBorrowed = found.metadata.group.spans.some(({ id }) => source.reader.lenders.has(id));
+  if (isBorrowed && !found.isDamaged) {
+    const doubt = 'and lacks any later changes, because only an earlier branch has it yet';
+    return {
+      ...found,
+      warning: `The volume ${volume} is as of ${time}, ${doubt}`,
+      shortfall: null,
+    };
+  }
   const cause = `because the archive lacks a part of what followed: ${found.lack}`;
   const isFar = moment.clockMs < Infinity && found.clockMs + ABSORBED_MS < moment.clockMs;
   const shortfall = `the latest complete moment of the volume ${volume} is ${time}, ${cause}`;
