@@ -67,7 +67,7 @@ test('a restore takes all volumes back, and can be undone', async () => {
     /^1: .*did not have the volume then. Check the time, .* volume list. Nothing has changed/,
   );
   for (const [request, refusal] of [
-    [{ undo: true }, /has had no restore/],
+    [{ undo: true }, /no record of a restore/],
     [{ at: '17:00' }, /give a time with its zone/],
     [{ at: '99999' }, /the log of its folder ends at index/],
     [{ at: '17', volumes: ['data', 'more'] }, /Name one volume/],

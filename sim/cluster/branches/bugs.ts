@@ -123,7 +123,11 @@ export const BRANCH_BUGS: Readonly<Record<string, Bug>> = {
   'branches: a repeated recovery begins another run than the history has': {
     story: 'branches/repeated-recovery',
     edits: [
-      ['cluster/databases/survivor.ts', '`${base} ${index}`', '`${base} ${clock.calendar()}`'],
+      [
+        'cluster/databases/survivor.ts',
+        '`${base} ${index}`',
+        '`${base} ${machine.recorder.main.place.clock.calendar()}`',
+      ],
     ],
   },
   'branches: the last write after a set-back gives way to the archive': {

@@ -202,7 +202,7 @@ export const ERA_BUGS: Readonly<Record<string, Bug>> = {
   },
   'eras: a recovery gives an empty database no time': {
     story: 'script/empty-survivor',
-    edits: [['cluster/databases/survivor.ts', ' || Math.floor(clock.calendar())', '']],
+    edits: [['cluster/databases/survivor.ts', ' || beganMs', '']],
   },
   'eras: history begins with the first file that a power loss has left': {
     story: 'src/database/history/history-file.test.ts',

@@ -150,7 +150,19 @@ export const RECOVERY_BUGS: Readonly<Record<string, Bug>> = {
   },
   'recovery: a lost restore can be undone': {
     story: 'recovery/cases/abandoned-restore',
-    edits: [['volume/past/restore-plan.ts', 'lost !== undefined', 'false']],
+    edits: [['volume/past/restore-plan.ts', 'isLost === true', 'false']],
+  },
+  'recovery: an undo takes back an earlier restore than the last': {
+    story: 'recovery/cases/missed-restore',
+    edits: [['node/recovery/volumes.ts', '!knowsRestores', 'false']],
+  },
+  'recovery: a restore that the lost nodes have ended runs again': {
+    story: 'recovery/cases/asked-restore',
+    edits: [['cluster/databases/recovery.ts', '...restores, ', '']],
+  },
+  'recovery: each attempt gives an empty database another time': {
+    story: 'recovery/repeated',
+    edits: [['cluster/databases/recovery.ts', 'unfinished?.beganMs ?? ', '']],
   },
   'recovery: an undo uses a lost state': {
     story: 'recovery/cases/kept-file',

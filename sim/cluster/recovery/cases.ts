@@ -25,6 +25,8 @@ export const RECOVERY_CASES: Record<string, [(era: Era) => Promise<void>, ...Par
   'split-restore': [splitRestore],
   'kept-file': [missKeptFile, ARCHIVED],
   'abandoned-restore': [abandonRestore],
+  'asked-restore': [missEndOfRestore, ARCHIVED],
+  'missed-restore': [missSecondRestore, ARCHIVED],
   'one-past': [partWays, ARCHIVED],
 };
 
@@ -121,6 +123,28 @@ async function abandonRestore(era: Era): Promise<void> {
   era.starve(CLUSTER_GROUP);
 }
 
+/** The survivor knows only the request for a restore. The archive has it, and later writes. */
+async function missEndOfRestore(era: Era): Promise<void> {
+  await makeShop(era);
+  await era.scene.leadCatalog(era.worker);
+  using _catalog = stopCatalogAt(era.scene, era.survivor, 'INSERT INTO operations');
+  await restoreUpload(era);
+  era.starve(CLUSTER_GROUP);
+  await era.subjects.write('shop', [commit('a.db'), upload('large')]);
+  await era.stopArchive();
+}
+
+/** Only the archive has the second of two restores. An undo must not take back the first. */
+async function missSecondRestore(era: Era): Promise<void> {
+  await makeShop(era);
+  await restoreUpload(era);
+  await era.settle();
+  era.starve(CLUSTER_GROUP);
+  await restoreUpload(era);
+  await era.stopArchive();
+  era.checks.push(() => expectNoUndo(era));
+}
+
 /** The archive is ahead with one database, and the survivor has dropped another. */
 async function partWays(era: Era): Promise<void> {
   const { scene, subjects } = era;
@@ -135,6 +159,12 @@ async function partWays(era: Era): Promise<void> {
   await subjects.changeDatabase('orders', 'write');
   await era.stopArchive();
   await subjects.changeDatabase('stock', 'drop');
+}
+
+async function expectNoUndo({ scene, survivor }: Era): Promise<void> {
+  const request = { token: 'undo', volumes: ['shop'], at: null, isForced: false };
+  const answer = await scene.ask(survivor, 'undo', ({ restores }) => restores.restore(request));
+  scene.expectRefused(answer, 'a recovery has taken shop from the archive');
 }
 
 async function restoreUpload({ subjects }: Era): Promise<void> {

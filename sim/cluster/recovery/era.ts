@@ -22,11 +22,13 @@ const ARCHIVED_MS = 6000;
 /** The life of one cluster, up to the recovery of its survivor. Call `run` once. */
 export class Era {
   readonly scene: AttachScene;
+  readonly worker: Machine;
   readonly survivor: Machine;
   readonly subjects: Subjects;
   /** How many of the groups that appear from now on are starved. */
   newPercent = 0;
-  readonly #worker: Machine;
+  /** A script's own checks of the recovered cluster. */
+  readonly checks: (() => Promise<void>)[] = [];
   /** Whether the survivor gets no packets of a group now. */
   readonly #starved = new Map<GroupId, boolean>();
   /** The groups that were starved, and have not caught up since. */
@@ -37,7 +39,7 @@ export class Era {
   constructor(scene: AttachScene, model: RecoveryModel) {
     const [worker, survivor] = scene.draw.shuffle(scene.hosts) as [Machine, Machine];
     this.scene = scene;
-    this.#worker = worker;
+    this.worker = worker;
     this.survivor = survivor;
     this.subjects = new Subjects(scene, worker, model);
     this.#questions = new QuestionJudge(scene, survivor);
@@ -96,7 +98,7 @@ export class Era {
   async stopArchive(): Promise<void> {
     const { cluster, world } = this.scene;
     // The leader of the catalog writes the archive, from its own copies.
-    if (this.starved.length > 0) await this.scene.leadCatalog(this.#worker);
+    if (this.starved.length > 0) await this.scene.leadCatalog(this.worker);
     await world.sleep(ARCHIVED_MS);
     world.note('script', 'stops the archive');
     cluster.bucket.isReadOnly = true;
@@ -120,7 +122,7 @@ export class Era {
   }
 
   /** Returns the groups that a subject has in a machine's catalog, oldest first. */
-  groupsOf(subject: string, machine: Machine = this.#worker): GroupId[] {
+  groupsOf(subject: string, machine: Machine = this.worker): GroupId[] {
     return [...this.scene.partsOf(machine).agent.catalog.databases.values()]
       .filter((one) => one.name !== null && isOf(subject, volumeOf(one) ?? one.name))
       .map(({ id }) => id);
@@ -159,6 +161,7 @@ export class Era {
     const reports = survivor.running?.node.databases.recoveryLosses ?? [];
     for (const broken of model.judge({ states, reports })) world.violate('restored', broken);
     for (const text of reports) world.count(`recovery: ${text.split(' ').slice(3, 5).join(' ')}`);
+    for (const check of this.checks) await check();
     for (const [subject, state] of states) {
       if (typeof state === 'string' || (state !== null && !model.hasHad(subject, state)))
         return false;

@@ -3,6 +3,7 @@ import type { Plan } from '../plan.ts';
 import { type Story, variant } from '../story.ts';
 import { tellLaggingSurvivor } from './databases.ts';
 import { tellLateStamp } from './late-stamp.ts';
+import { tellRepeatedRecovery } from './repeated.ts';
 import { tellLaggingMetadata, tellTornVolume } from './volume.ts';
 
 /** A drop that has expired in the archive would leave its database on the survivor. */
@@ -23,6 +24,9 @@ const TORN = { plan: drawPaced, script: tellTornVolume };
 /** The stories in which the survivor of a cluster lacks changes. */
 export const RECOVERY_STORIES: readonly Story[] = [
   variant({ plan: drawPaced, script: tellLaggingSurvivor }, 'recovery/databases', THREE),
+  variant({ plan: drawPaced, script: tellRepeatedRecovery }, 'recovery/repeated', THREE, {
+    hasArchive: false,
+  }),
   variant(TORN, 'recovery/volume', THREE, VOLUME, { hasArchive: false }),
   variant({ ...TORN, script: tellLaggingMetadata }, 'recovery/lagging-metadata', THREE, VOLUME, {
     hasArchive: false,

@@ -3,6 +3,8 @@
  * conditions, so it does no harm if it is repeated, delayed, or based on an outdated catalog.
  */
 
+import { encodeError } from '../../base/pure/error-table.ts';
+import type { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId, Incarnation } from '../../base/pure/ids.ts';
 import type { Revision } from '../../database/requests/headers.ts';
 import type { Member } from '../../replication/raft/config.ts';
@@ -314,6 +316,13 @@ function fail(made: GroupId, phase: Operation['phase']): Change[] {
      WHERE sealed AND id = (SELECT old FROM operations WHERE ${own})`,
     `UPDATE operations SET phase = 'failed' WHERE ${own}`,
   ].map((sql) => [sql, BigInt(made)]);
+}
+
+/** Gives a restore of volumes up, unless it is decided. */
+export function failRestore(token: string, error: QuorliteError): Change[] {
+  const sql = `UPDATE volume_restores SET phase = 'failed', outcome = ?2
+    WHERE token = ?1 AND phase = 'asked'`;
+  return [[sql, token, encodeError(error)]];
 }
 
 /** Lets a decided operation end without its headers. */

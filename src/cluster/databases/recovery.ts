@@ -5,13 +5,15 @@
  * The file stays until `recovery/finish.ts` has done its part.
  *
  * The survivor may also know of a decided operation whose copy it never got. The file lists these
- * copies, and the node takes their operations back before the reconciler can end them.
+ * copies, and the node takes their operations back before the reconciler can end them. It also
+ * gives up each undecided restore of a volume, which the lost nodes may have ended long ago.
  */
 
 import { removeFlatFolder } from '../../base/disk/copy-file.ts';
 import type { Disk } from '../../base/disk/disk.ts';
 import { replaceFile } from '../../base/disk/replace-file.ts';
 import { decodeText, encodeText } from '../../base/pure/bytes.ts';
+import type { Clock } from '../../base/pure/clock.ts';
 import { hasCode, messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
 import type { Random } from '../../base/pure/prng.ts';
@@ -25,7 +27,7 @@ import { placeRecovered } from '../catalog/placement/transitions.ts';
 import type { Catalog, Jump } from '../catalog/records.ts';
 import { notedSurvived, type Survived } from '../catalog/survived.ts';
 import { skipLostTenures } from '../catalog/tenures.ts';
-import { abandon } from '../catalog/transitions.ts';
+import { abandon, failRestore } from '../catalog/transitions.ts';
 import { volumeOfOperation } from '../catalog/volume-rules.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
 import type { Reconciler } from '../control/reconciler.ts';
@@ -62,6 +64,8 @@ export interface Recovery {
   readonly plan: RecoveryPlan | null;
   /** The newest group from before the recovery. */
   readonly newestId: GroupId;
+  /** When its first attempt began. Release 0.8 has not written this. */
+  readonly beganMs?: number;
   /** Whether the catalog has the jumps. */
   readonly isNoted: boolean;
 }
@@ -74,9 +78,12 @@ export interface SurvivingLog {
   readonly begins: Index;
 }
 
-/** Chooses a jump for each log, and saves them and `lostCopies` in a data directory. */
+/**
+ * Chooses a jump for each log, and saves them and `lostCopies` in a data directory. A repeated call
+ * returns the same time.
+ */
 export function planRecovery(
-  { disk, random }: { readonly disk: Disk; readonly random: Random },
+  { disk, clock, random }: { readonly disk: Disk; readonly clock: Clock; readonly random: Random },
   directory: string,
   {
     logs,
@@ -85,8 +92,8 @@ export function planRecovery(
     plan,
     origins: given,
     newestId,
-  }: { readonly logs: readonly SurvivingLog[] } & Omit<Recovery, 'jumps' | 'isNoted'>,
-): ReadonlyMap<GroupId, Jump> {
+  }: { readonly logs: readonly SurvivingLog[] } & Omit<Recovery, 'jumps' | 'beganMs' | 'isNoted'>,
+): { jumps: ReadonlyMap<GroupId, Jump>; beganMs: number } {
   const unfinished = loadRecovery(disk, directory);
   const earlier = unfinished?.jumps ?? {};
   const origins = [...new Set([...(unfinished?.origins ?? []), ...given])];
@@ -98,6 +105,7 @@ export function planRecovery(
     jumps.set(group, [from, to >= used ? to : farAbove(used, random)]);
   }
   const all = { ...earlier, ...Object.fromEntries(jumps) };
+  const beganMs = unfinished?.beganMs ?? Math.floor(clock.calendar());
   keepPlannedCopies(disk, directory);
   saveRecovery(disk, directory, {
     jumps: all,
@@ -106,9 +114,10 @@ export function planRecovery(
     survived,
     plan,
     newestId: unfinished?.newestId ?? newestId,
+    beganMs,
     isNoted: false,
   });
-  return jumps;
+  return { jumps, beganMs };
 }
 
 /** Returns null if there is no file. @throws {QuorliteError} `corrupt` */
@@ -152,7 +161,8 @@ export async function noteRecovery(
       const lostCopies = withRestoredFiles(agent.catalog, recovery.lostCopies);
       const changes = changesFor({ ...recovery, lostCopies }, columns.has('jumps'));
       const tenures = agent.catalog.volumes.size > 0 ? skipLostTenures(clock.calendar()) : [];
-      await table.change([...changes, ...placed, ...tenures, ...since], STEP_MS);
+      const restores = agent.catalog.volumeRestores.flatMap(giveUpRestore);
+      await table.change([...changes, ...placed, ...tenures, ...restores, ...since], STEP_MS);
       await agent.catchUp(STEP_MS);
       saveRecovery(disk, storage.directory.path, { ...recovery, isNoted: true });
       resume();
@@ -219,6 +229,11 @@ export function withRestoredFiles(catalog: Catalog, lostCopies: readonly GroupId
     return volume !== null && lost.has(volume) ? (operation.made ?? []) : [];
   });
   return [...new Set([...lostCopies, ...files])];
+}
+
+function giveUpRestore(token: string): Change[] {
+  const text = 'Cannot end the restore: the cluster was recovered meanwhile. Check the volume';
+  return failRestore(token, new QuorliteError('invalid-request', text));
 }
 
 function changesFor(

@@ -206,7 +206,8 @@ async function moveLogEnds(
 ): Promise<KeptGroup[]> {
   const { disk, clock, logger } = ports;
   const { directory } = stored.storage;
-  const jumps = planRecovery(ports, directory.path, { ...surviving, ...sortOut(surviving) });
+  const sorted = { ...surviving, ...sortOut(surviving) };
+  const { jumps, beganMs } = planRecovery(ports, directory.path, sorted);
   directory.forgetLostCluster();
   const history = new HistoryStore({
     disk,
@@ -230,7 +231,7 @@ async function moveLogEnds(
     });
     try {
       if ((await applyLog(machine, stored, group)) !== null) continue;
-      if (machine.applied < index) await continueAt(machine, index, ports);
+      if (machine.applied < index) await continueAt(machine, { index, beganMs });
       moved.set(group, examineGroup(group, index, stored));
     } finally {
       await machine.close();
@@ -260,15 +261,15 @@ export function sortOut({ groups, records }: Pick<Surviving, 'groups' | 'records
   return { logs, lostCopies };
 }
 
+/** A repeated recovery makes the same entry, because the history may have it already. */
 async function continueAt(
   machine: DatabaseMachine,
-  index: Index,
-  { clock }: RecoveryPorts,
+  { index, beganMs }: { readonly index: Index; readonly beganMs: number },
 ): Promise<void> {
   const { last } = must(machine.recorder, () => 'No recorder');
   const { digest: base, settings } = last;
   // An empty database has no time yet. History with the stamp 0 would expire at once.
-  const clockMs = last.clockMs || Math.floor(clock.calendar());
+  const clockMs = last.clockMs || beganMs;
   const empty = {
     begins: true,
     ends: true,
@@ -277,7 +278,7 @@ async function continueAt(
     rows: null,
     newHeader: null,
   };
-  // The index is random. A repeated recovery must make the entry that the history may have already.
+  // The index is random, so no other recovery has this run.
   const run = digestOf(encodeText(`${base} ${index}`)).slice(0, 2 * RUN_ID_BYTES);
   const data = encodeEntry({ ...empty, base, clockMs, settings, run }, NO_BODY);
   machine.apply([{ index, term: 0, kind: 'normal', data }], index);

@@ -71,20 +71,28 @@ function targetsOfUndo(
   if (last === undefined)
     throw new QuorliteError(
       'invalid-request',
-      `Cannot undo: ${volumes.join(', ')} has had no restore`,
+      `Cannot undo: this cluster has no record of a restore of ${volumes.join(', ')}. ` +
+        'To go back to a time, give --at',
     );
   const restored = last.volumes.filter(({ volume }) => volumes.includes(volume));
-  const lost = restored.find(({ isLost }) => isLost);
-  if (lost !== undefined)
-    throw new QuorliteError(
-      'invalid-request',
-      `Cannot undo: the recovery of the cluster has taken the restore of ${lost.volume} back ` +
-        'already. Name only the other volumes, or give --at',
-    );
+  const obstacles = restored.flatMap((one) => obstacleTo(one) ?? []);
+  if (obstacles.length > 0) {
+    const hasOthers = obstacles.length < restored.length;
+    const remedy = hasOthers ? 'Name only the other volumes, or give --at' : 'Give --at instead';
+    throw new QuorliteError('invalid-request', `Cannot undo: ${obstacles.join('; ')}. ${remedy}`);
+  }
   return restored.map(({ volume, replaced, kept = [] }) => ({
     kind: 'undo',
     volume,
     folder: replaced,
     kept,
   }));
+}
+
+/** Says why a volume's restore cannot be undone, or returns null. */
+function obstacleTo(restored: RestoredVolumes['volumes'][number]): string | null {
+  const { volume, isLost, isSuperseded } = restored;
+  if (isSuperseded === true)
+    return `a recovery has taken ${volume} from the archive, which keeps no record of restores`;
+  return isLost === true ? `a recovery has taken the restore of ${volume} back already` : null;
 }

@@ -1,7 +1,5 @@
 /** The catalog's table `volume_restores`, with a row for each of the latest restores. */
 
-import { encodeError } from '../../base/pure/error-table.ts';
-import type { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { Change } from '../../cluster/catalog/ask.ts';
 import { MAIN } from '../../cluster/catalog/names.ts';
@@ -34,6 +32,8 @@ export interface RestoredVolumes {
     readonly kept?: readonly KeptDatabase[];
     /** Set if `quorlite recover` has continued from before the restore. */
     readonly isLost?: true;
+    /** Set if it has taken the volume from an archive that may have had a later restore. */
+    readonly isSuperseded?: true;
   }[];
   /** Why the undo may not be kept. */
   readonly warnings: readonly string[];
@@ -99,21 +99,14 @@ export function askRestore(token: string, plan: RestorePlan): Change[] {
   ];
 }
 
-/** Marks a volume's part of the restores that have replaced a group as lost. */
-export function loseRestore(replaced: GroupId): Change[] {
-  const sql = `UPDATE volume_restores SET outcome = json_set(outcome, lost.path, json('true'))
-    FROM (SELECT token, fullkey || '.isLost' AS path
+/** Marks a volume's part of the restores that have replaced a group, which prevents their undo. */
+export function markRestore(replaced: GroupId, mark: 'isLost' | 'isSuperseded'): Change[] {
+  const sql = `UPDATE volume_restores SET outcome = json_set(outcome, part.path, json('true'))
+    FROM (SELECT token, fullkey || '.${mark}' AS path
       FROM volume_restores, json_each(iif(phase = 'done', outcome, '{}'), '$.volumes')
-      WHERE value ->> 'replaced' = ?) AS lost
-    WHERE volume_restores.token = lost.token`;
+      WHERE value ->> 'replaced' = ?) AS part
+    WHERE volume_restores.token = part.token`;
   return [[sql, BigInt(replaced)]];
-}
-
-/** Gives a restore up, unless it is decided. */
-export function failRestore(token: string, error: QuorliteError): Change[] {
-  const sql = `UPDATE volume_restores SET phase = 'failed', outcome = ?2
-    WHERE token = ?1 AND phase = 'asked'`;
-  return [[sql, token, encodeError(error)]];
 }
 
 /**

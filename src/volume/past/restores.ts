@@ -11,6 +11,7 @@ import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId, NodeId } from '../../base/pure/ids.ts';
 import { hexadecimal } from '../../base/pure/prng.ts';
 import type { Catalog } from '../../cluster/catalog/records.ts';
+import { failRestore } from '../../cluster/catalog/transitions.ts';
 import { volumeOfOperation } from '../../cluster/catalog/volume-rules.ts';
 import { STEP_MS } from '../../cluster/control/parts.ts';
 import { Peers, refuseIfSick } from '../../cluster/control/peers.ts';
@@ -23,7 +24,6 @@ import { attemptRestore } from './restore-attempt.ts';
 import { planRestore, type VolumeRestoreRequest } from './restore-plan.ts';
 import {
   askRestore,
-  failRestore,
   readRestores,
   type RestoredVolumes,
   type RestorePlan,
