@@ -123,7 +123,9 @@ export const HISTORY_BUGS: Readonly<Record<string, Bug>> = {
   },
   'archive: a recovered node replaces newer data': {
     story: 'script/newer-archive',
-    edits: [['cluster/archive/branches/fork.ts', 'await isContained(branch, forking)', 'true']],
+    edits: [
+      ['cluster/archive/branches/fork.ts', 'await isContained(branch, forking, states)', 'true'],
+    ],
   },
   'archive: a second recovery forgets the first': {
     story: 'script/newer-archive',

@@ -82,21 +82,23 @@ export const BRANCH_BUGS: Readonly<Record<string, Bug>> = {
       ],
     ],
   },
+  'branches: any cluster contains a branch without bases': {
+    story: 'branches/no-bases',
+    edits: [[`${FOLDER}/taken.ts`, 'states.contain(inherited)', 'true']],
+  },
   'branches: a reader lists a branch that is being deleted': {
     story: 'branches/deletion',
     edits: [[`${FOLDER}/archive.ts`, ' && !isExpired(all, one)', '']],
   },
   "branches: a recovered node's own past leaves no gap in a successor's branch": {
     story: 'branches/prefer-old-node',
-    edits: [
-      [`${FOLDER}/fork.ts`, 'isUnknown && (await hasNamesakeGoneOn(key, archived))', 'false'],
-    ],
+    edits: [[`${FOLDER}/gaps.ts`, 'isUnknown && (await hasNamesakeGoneOn(log))', 'false']],
   },
   'branches: a time gives the last state before a drop of another past': {
     story: 'branches/undone-drop',
     edits: [
       [
-        `${FOLDER}/fork.ts`,
+        `${FOLDER}/gaps.ts`,
         'new Set(living.map(',
         'new Set(Object.values(manifest.databases).map(',
       ],
@@ -118,7 +120,11 @@ export const BRANCH_BUGS: Readonly<Record<string, Bug>> = {
   },
   'branches: a new branch leaves the old key to the others': {
     story: 'branches/key-at-fork',
-    edits: [['cluster/archive/take-over.ts', "plan.fork.reason !== 'restore'", 'false']],
+    edits: [['cluster/archive/take-over.ts', 'plan !== null || old?.isFirst', 'old?.isFirst']],
+  },
+  "branches: a trial changes the key of its original's branches": {
+    story: 'branches/trial-key',
+    edits: [[`${FOLDER}/records.ts`, 'isAlone || isOwn(branch)', 'true']],
   },
   'branches: a repeated recovery begins another run than the history has': {
     story: 'branches/repeated-recovery',

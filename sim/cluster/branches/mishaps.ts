@@ -45,17 +45,19 @@ export async function setBack(scene: BranchScene, image: SiteImage): Promise<voi
 
 /** Starts a copy of production's only node, with the same options. */
 export async function startClone(scene: BranchScene): Promise<Site> {
-  const { model, world, production } = scene;
-  const image = production.takeImage();
-  world.note('operator', 'starts a clone');
-  model.onMishap();
-  const past = model.begin(image.past.states, image.past.writes);
-  const clone = new Site(scene, { kind: 'clone', image }, past);
-  world.network.conditions.cut(clone.first.number, production.first.number);
-  scene.side = clone;
+  const clone = makeClone(scene);
   await clone.start();
-  world.count('branches: clones');
+  scene.world.count('branches: clones');
   return clone;
+}
+
+/** Practises a recovery on a copy of production's only node, which keeps the real archive. */
+export async function startRecoveredClone(scene: BranchScene): Promise<void> {
+  const { world, storage } = scene;
+  const clone = makeClone(scene);
+  const flags = { purpose: 'replace', acceptsLoss: false, archive: storage.access() } as const;
+  world.violate('restored', await runRecover(world, clone.first, flags));
+  await clone.start();
 }
 
 /** Restores a cluster beside production, and gives it the real archive. */
@@ -78,19 +80,21 @@ export async function loseAndRestore(scene: BranchScene, wish: RestoreWish = {})
 
 /**
  * Loses all machines of production but one, and recovers that. If the command refuses, the
- * operator adds `fallback`, and then `--accept-loss`.
+ * operator adds `fallback`, and then `--accept-loss`. The first attempt chooses `branch`.
  */
 export async function recover(
   scene: BranchScene,
   choice: RecoverChoice,
   fallback: RecoverChoice,
+  branch: BranchId | null = null,
 ): Promise<void> {
   const { model, world, production: site, draw } = scene;
   site.crash('power');
   site.machines = [site.first];
   const { branches } = await scene.survey();
   let used = choice;
-  let refusal = await tryToRecover(scene, used, null);
+  let refusal = await tryToRecover(scene, used, branch);
+  if (branch !== null) model.marks = [];
   if (refusal !== null && !model.isContested)
     world.violate('restored', `a recovery with one past is refused: ${refusal}`);
   for (const next of [fallback, 'accept loss'] as const) {
@@ -113,6 +117,18 @@ export async function recover(
   for (const name of before.unproven) site.past.unproven.add(name);
   model.onRecovered(before, site.past);
   judgeRecovery(scene, before.states, states);
+}
+
+function makeClone(scene: BranchScene): Site {
+  const { model, world, production } = scene;
+  const image = production.takeImage();
+  world.note('operator', 'makes a clone');
+  model.onMishap();
+  const past = model.begin(image.past.states, image.past.writes);
+  const clone = new Site(scene, { kind: 'clone', image }, past);
+  world.network.conditions.cut(clone.first.number, production.first.number);
+  scene.side = clone;
+  return clone;
 }
 
 async function tryToRecover(

@@ -3,7 +3,13 @@
 import { must } from '../../../src/base/pure/assert.ts';
 import { Archive } from '../../../src/cluster/archive/branches/archive.ts';
 import { isReadable } from '../../../src/cluster/archive/branches/read.ts';
-import { type BranchId, ROOT } from '../../../src/cluster/archive/branches/records.ts';
+import {
+  type BranchId,
+  lineOf,
+  openIn,
+  ROOT,
+  writerOf,
+} from '../../../src/cluster/archive/branches/records.ts';
 import type { Draw } from '../../common/random.ts';
 import { CHECK_MS } from '../bucket.ts';
 import type { Cluster } from '../cluster.ts';
@@ -112,22 +118,28 @@ export class BranchScene implements Surroundings {
   }
 
   /**
-   * Restarts with a new key before the old one, and then forgets the old one. Only a restored
-   * cluster that has begun its branch with the new key may still need the old one for the others.
+   * Restarts with a new key before the old one, and then forgets the old one. A cluster that has
+   * replaced another may be a trial, and so changes the key late, and not beside an open branch.
    */
   async changeKey(): Promise<void> {
-    const { storage } = this;
-    const key = String(Math.floor(this.world.now)).padStart(32, 'k');
+    const { storage, world } = this;
+    const key = String(Math.floor(world.now)).padStart(32, 'k');
     if (storage.keys.length === 0) return;
-    const earlier = (await this.survey()).branches;
     storage.keys = [key, ...storage.keys];
     await this.restart();
     if (!(await this.settle())) return;
-    const { branches } = await Archive.open({ ...storage.access(), keys: [key] });
+    const { branches } = await Archive.open(storage.access());
     const own = branches.find(({ id }) => id === this.production.branch);
-    const isNewlyRestored = own?.manifest?.fork?.reason === 'restore' && !earlier.has(own.id);
-    if (isNewlyRestored && !branches.every(isReadable))
-      return this.world.count('branches: old keys kept');
+    const cluster = writerOf(must(own, () => 'Production has no branch'));
+    const foreign = branches.filter(
+      (branch) => !lineOf(branches, branch).some((one) => writerOf(one) === cluster),
+    );
+    if (openIn(branches).some((branch) => foreign.includes(branch)))
+      return world.count('branches: old keys kept');
+    const opensAll = async (): Promise<boolean> =>
+      (await Archive.open({ ...storage.access(), keys: [key] })).branches.every(isReadable);
+    const endMs = world.now + (foreign.length === 0 ? 0 : DELETION_MS);
+    while (world.now < endMs && !(await opensAll())) await world.sleep(LOOK_MS);
     storage.keys = [key];
     await this.survey();
     this.world.count('branches: changes of the key');

@@ -1,6 +1,13 @@
 /** Short sequences of mishaps. The model judges each step, so a script only adds its outcome. */
 
 import { must } from '../../../src/base/pure/assert.ts';
+import type { Problem } from '../../../src/base/pure/problems/problem.ts';
+import { Archive } from '../../../src/cluster/archive/branches/archive.ts';
+import { KnownStates, writesOnlyIn } from '../../../src/cluster/archive/branches/exclusive.ts';
+import { NOTICE_TIMES } from '../../../src/cluster/archive/branches/notice.ts';
+import { isReadable, readBranches } from '../../../src/cluster/archive/branches/read.ts';
+import { ROOT } from '../../../src/cluster/archive/branches/records.ts';
+import { CHECK_MS } from '../bucket.ts';
 import { PADDED, VOLUME } from './contents.ts';
 import {
   loseAndRestore,
@@ -8,6 +15,7 @@ import {
   setBack,
   startClone,
   startDrill,
+  startRecoveredClone,
   takeDisksOf,
   UPLOADED_MS,
 } from './mishaps.ts';
@@ -213,6 +221,20 @@ export async function turnToSecondSurvivor(scene: BranchScene): Promise<void> {
   await expectServing(scene);
 }
 
+/** An old survivor gives up a branch whose bases have not arrived. It still stands for writes. */
+export async function giveUpWithoutBases(scene: BranchScene): Promise<void> {
+  await archive(scene, ['main']);
+  const image = scene.production.takeImage();
+  await recover(scene, 'nothing', 'nothing');
+  await archive(scene, ['main']);
+  scene.storage.fault = 'bases';
+  await recover(scene, 'nothing', 'nothing');
+  await scene.world.sleep(UPLOADED_MS);
+  takeDisksOf(scene, image);
+  await recover(scene, 'accept loss', 'nothing');
+  await expectServing(scene);
+}
+
 /**
  * A second survivor has writes of its own. The database that keeps them gets the same number as
  * one that the first survivor has made.
@@ -244,13 +266,68 @@ export async function restoreInTurn(scene: BranchScene): Promise<void> {
   await scene.expire();
 }
 
-/** The key changes in the start in which a recovered cluster begins its branch. */
+/** The key changes in the start in which a set-back cluster begins its branch. */
 export async function changeKeyAtFork(scene: BranchScene): Promise<void> {
-  await archive(scene, ALL);
-  scene.storage.fault = 'down';
-  await recover(scene, 'nothing', 'nothing');
+  await diverge(scene);
   await scene.changeKey();
   await expectServing(scene);
+}
+
+/** A trial with a new key before the old one must leave production's archive to the old one. */
+export async function tryWithNewKey(scene: BranchScene): Promise<void> {
+  const { storage, world } = scene;
+  await archive(scene, ['main']);
+  await loseAndRestore(scene);
+  await archive(scene, ['main']);
+  const { keys } = storage;
+  if (keys.length === 0) return;
+  await world.sleep(NOTICE_TIMES.waitMs);
+  storage.keys = ['t'.repeat(32), ...keys];
+  await startRecoveredClone(scene);
+  await world.sleep(NOTICE_TIMES.waitMs + 3 * CHECK_MS);
+  const trial = must(scene.side?.branch, () => 'The trial has no branch');
+  for (const branch of await readBranches({ ...storage.access(), keys }))
+    if (branch.id !== trial && !isReadable(branch))
+      world.violate('archive', `a trial has changed the key of ${branch.id}`);
+}
+
+/** A cluster begins a branch after it has deleted another, of which nothing may come back. */
+export async function forkAfterDeletion(scene: BranchScene): Promise<void> {
+  await archive(scene, ['main']);
+  await startDrill(scene);
+  await archive(scene, []);
+  await scene.dismissAll();
+  await scene.expire();
+  await diverge(scene);
+  await archive(scene, []);
+  await scene.dismissAll();
+  await scene.expire();
+}
+
+/** A recovery takes the writes of a reported branch, and so ends that loss. */
+export async function takeTheReported(scene: BranchScene): Promise<void> {
+  await diverge(scene);
+  await archive(scene, []);
+  await recover(scene, 'archive', 'archive', ROOT);
+  await expectServing(scene);
+  const isStale = ({ kind, subject }: Problem): boolean =>
+    kind === 'archive-branch' && subject === ROOT;
+  if (scene.production.problems.some(isStale))
+    scene.world.violate('reports', 'the cluster reports a branch of which it has all writes');
+}
+
+/** Only the database that a drill has written counts as written. */
+export async function writeOneInDrill(scene: BranchScene): Promise<void> {
+  await archive(scene, ALL);
+  await scene.write([PADDED], await startDrill(scene));
+  await archive(scene, []);
+  const { branches } = await Archive.open(scene.storage.access());
+  const [own, other] = branches.map(({ manifest }) => must(manifest, () => 'A branch is damaged'));
+  const states = KnownStates.of([must(own, () => 'Production has no branch')]);
+  const drill = must(other, () => 'The drill has no branch');
+  const names = writesOnlyIn(drill, (state) => states.contain(state)).map(({ name }) => name);
+  if (names.join() !== PADDED)
+    scene.world.violate('reports', `a drill has written ${names.join()}`);
 }
 
 /** The storage fails during the deletion of a branch, which no reader may take for damage. */
@@ -303,6 +380,16 @@ export async function restartTheChain(scene: BranchScene): Promise<void> {
   await scene.world.sleep(UPLOADED_MS);
   await archive(scene, ['main', 'stock']);
   await scene.dismissAll();
+}
+
+/** Sets production back under its archive, and writes while the storage is down. */
+async function diverge(scene: BranchScene): Promise<void> {
+  await archive(scene, ['main']);
+  const image = scene.production.takeImage();
+  await archive(scene, ['main']);
+  scene.storage.fault = 'down';
+  await setBack(scene, image);
+  await scene.write(['main']);
 }
 
 /** Writes, and returns a time at which the archive has that. */

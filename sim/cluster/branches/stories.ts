@@ -9,6 +9,8 @@ import {
   changeKeyAtFork,
   eraseTheProof,
   finishTheCopy,
+  forkAfterDeletion,
+  giveUpWithoutBases,
   interruptDeletion,
   loseAtOnce,
   outliveTheDrop,
@@ -22,8 +24,11 @@ import {
   restartTheChain,
   restoreInTurn,
   restoreWithoutRoom,
+  takeTheReported,
+  tryWithNewKey,
   turnToSecondSurvivor,
   writeBeside,
+  writeOneInDrill,
 } from './scripts.ts';
 import { startAfterOlderGap, startWithSleepers } from './starts.ts';
 
@@ -70,7 +75,12 @@ export const BRANCH_STORIES: readonly Story[] = [
   storyOf('sleepers', { size: 4, tell: startWithSleepers }, TEAMS),
   storyOf('second-survivor', { size: 3, tell: turnToSecondSurvivor }),
   storyOf('two-survivors', { size: 1, tell: recoverTwoSurvivors }),
+  storyOf('no-bases', { size: 1, tell: giveUpWithoutBases }),
   storyOf('key-at-fork', { size: 1, tell: changeKeyAtFork }),
+  storyOf('trial-key', { size: 1, tell: tryWithNewKey }),
+  storyOf('taken-loss', { size: 1, tell: takeTheReported }),
+  storyOf('drill-writes', { size: 1, tell: writeOneInDrill }),
+  storyOf('after-deletion', { size: 1, tell: forkAfterDeletion }, EXPIRING),
   storyOf('deletion', { size: 1, tell: interruptDeletion }, EXPIRING),
   storyOf('in-turn', { size: 1, tell: restoreInTurn }, EXPIRING),
 ];

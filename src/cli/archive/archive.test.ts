@@ -29,6 +29,7 @@ test('verify() and list() note an unfinished database or volume, and go on', asy
     const lineage = `${'c'.repeat(12)}-${at}`;
     await appendStep(log, { databases: { [lineage]: { ...empty, name, lineage, settings } } });
   }
+  const late = { ...folderWith([]), name: 'late', settings: {}, begins: 0 };
   let output = '';
   const write = process.stdout.write.bind(process.stdout);
   t.mock.method(process.stdout, 'write', (text: string | Uint8Array) => {
@@ -39,7 +40,9 @@ test('verify() and list() note an unfinished database or volume, and go on', asy
   });
   assert.equal(await verify({ archiveKey: null }, url), 0, output);
   assert.match(output, /^unfilled: ok\n.*\n {2}Note: .* filled[^]*^last: ok$/m);
+  await appendStep(log, { databases: { 'c-9': late } });
   assert.equal(await list({ archiveKey: null, json: false }, url), 0);
+  assert.match(output, /^late\n {2}Note: no copy of it has reached this branch$/m);
   assert.match(output, /^folder\n {2}Note: .*unfinished.*\nfile\n {2}Note: .*\nlast\n.*index 1/m);
 });
 

@@ -78,6 +78,8 @@ async function listBranch(
     if (store.altered.has(nameOfRange(store, range))) archive.inventory.blobs.delete(range);
   const surveys = surveyAll(archive, signal, async (lineage, remarks) => {
     for (const lack of await lacksOfBlobs(archive, lineage)) remarks.problems.add(lack);
+    if (lineage.every(({ spans }) => spans.length === 0))
+      remarks.notes.add('no copy of it has reached this branch');
   });
   const databases: object[] = [];
   let failures = problems.length;

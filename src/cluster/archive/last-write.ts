@@ -27,6 +27,11 @@ export function lastWriteIn(store: HistoryStore, group: GroupId, upTo: Index): I
   return last;
 }
 
+/** Whether no entry of some blocks has changed a page. */
+export function hasNoWrite(blocks: readonly Uint8Array[]): boolean {
+  return !blocks.some((block) => entriesOf(block).some(mayWrite));
+}
+
 function mayWrite({ data }: KeptEntry): boolean {
   const entry = decodeEntry(data);
   return entry === null || entry === 'newer' || entry.body.length > 0;

@@ -64,6 +64,8 @@ export interface Archived extends Omit<Holder, 'namedMs' | 'order' | 'isReplaced
   readonly runs?: Runs;
   /** The state of a group that its cluster has had since before the branch began. */
   readonly inherited?: Ancestry;
+  /** Set for a restored group whose entries up to this index have changed no page. */
+  readonly unwrittenThrough?: number;
   /**
    * Null while entries may follow. `lost` if the last entries of an ended group were not found, and
    * `cut` if its cluster was lost before it had looked for them.
@@ -206,6 +208,13 @@ export function ancestryInArchive({
 }: Pick<Archived, 'spans' | 'runs'>): Ancestry {
   const end = spans.at(-1)?.end;
   return end === undefined ? [] : ancestryOf({ ...end, runs });
+}
+
+/** Whether a group is known to have nothing but its restored content at the end of the archive. */
+export function isAsRestored({ fork }: Pick<Manifest, 'fork'>, archived: Archived): boolean {
+  const { inherited, begins, unwrittenThrough = begins, spans } = archived;
+  if (fork?.reason !== 'restore' || inherited === undefined) return false;
+  return spans.at(-1)?.end.index === unwrittenThrough;
 }
 
 /** Returns the runs after further entries of a group, which a node may not have `told`. */

@@ -18,9 +18,10 @@ import {
   findDestination,
 } from './branches/destination.ts';
 import { storeOfBranch } from './branches/folders.ts';
+import type { NoticeTimes } from './branches/notice.ts';
 import { changeKeyOf, type WholeArchive } from './branches/others.ts';
 import { isBegun } from './branches/read.ts';
-import { ROOT, successorOf } from './branches/records.ts';
+import { branchesToRekey, ROOT, successorOf } from './branches/records.ts';
 import { EncryptedStore, NUMBER_MAX, numbered } from './encrypted-store.ts';
 import type { RepairableArchive } from './head-repairs.ts';
 import { ARCHIVE_FORMAT, nextKeys, openKeys } from './keys.ts';
@@ -57,6 +58,7 @@ export interface TakenArchive extends Pick<Destination, 'id' | 'branches' | 'pla
 /** Options of `takeOver`. */
 export interface TakeOver extends Omit<DestinationOptions, 'compare'> {
   readonly compress: Compress;
+  readonly notice: NoticeTimes;
   /** The least format that the archive must have. */
   readonly format: number;
   /** Where this node's previous writer has stopped, if the node has led ever since. */
@@ -79,6 +81,7 @@ export async function takeOver(parts: Parts, options: TakeOver): Promise<TakenAr
       options.compare(own.reader, notes, !isKnown || !isAsLeft(own, options.left)),
   });
   const { old, reader } = found;
+  const begun = branches.filter(isBegun);
   const folder = storeOfBranch(options.store, id);
   const plain = new EncryptedStore(folder, null);
   const format = id === ROOT ? options.format : ARCHIVE_FORMAT.branches;
@@ -98,10 +101,10 @@ export async function takeOver(parts: Parts, options: TakeOver): Promise<TakenAr
   // Only now, because a node that was replaced may have read the log while that was restarted.
   const loss = reader.damage ?? (plan === null ? lossSince(found, options.left) : null);
   if (loss !== null) onLoss(loss);
-  // A restored cluster may be a trial with a key of its own, so `BranchUpkeep` does this later.
-  const changesKey = plan === null ? old?.isFirst === false : plan.fork.reason !== 'restore';
+  const changesKey = plan !== null || old?.isFirst === false;
+  const answeredMs = clock.calendar() - options.notice.waitMs;
   // The writer's own keys come last, so that an interrupted change of the key is repeated.
-  for (const other of changesKey ? branches.filter(isBegun) : [])
+  for (const other of changesKey ? branchesToRekey(begun, cluster, answeredMs) : [])
     if (other.id !== id) await changeKeyOf(archive, other);
   let keys = old;
   if (keys === null || !keys.isFirst || keys.format < format || restarts) {
@@ -112,7 +115,7 @@ export async function takeOver(parts: Parts, options: TakeOver): Promise<TakenAr
   const branch = id === ROOT ? {} : { branch: id };
   const ownKeys: KeysCopy = { place: folder.place, name: keys.name, text: keys.text, ...branch };
   // The note `writer` changes only after the object that begins a branch, or opens it again.
-  const isOpen = plan === null && successorOf(branches.filter(isBegun), cluster) === null;
+  const isOpen = plan === null && successorOf(begun, cluster) === null;
   await claim.note({ keys: JSON.stringify(ownKeys), ...(isOpen && { writer: cluster }) });
   const store = new OwnedStore(folder, keys, ownership);
   const log = new LogWriter({ store, random, compress }, reader, isConditional ? null : end);

@@ -35,8 +35,9 @@ import {
 import { type CheckRate, Checks } from './checks.ts';
 import { expiredEndsReport } from './expired-ends.ts';
 import type { IsOld } from './inventory.ts';
+import { hasNoWrite } from './last-write.ts';
 import { type LogObject, type LogWriter } from './log-writer.ts';
-import { type Archived, expired, groupOf, keyOf, type Step } from './manifest.ts';
+import { type Archived, expired, groupOf, isAsRestored, keyOf, type Step } from './manifest.ts';
 import { FactsMarker, type MarkedChange } from './marker.ts';
 import type { Output } from './objects.ts';
 import { Outdated } from './outdated.ts';
@@ -318,8 +319,12 @@ export class ArchiveWriter {
       batch.additions.push(addition);
       if (addition.change !== null) databases[key] = { ...archived, ...addition.change };
       if (addition.entries === null) continue;
+      const { blocks, end } = addition.entries;
+      const added = databases[key] ?? archived;
+      if (isAsRestored(this.#log.manifest, added) && hasNoWrite(blocks))
+        databases[key] = { ...added, unwrittenThrough: end.index };
       batch.entries.set(key, addition.entries);
-      for (const { length } of addition.entries.blocks) batch.bytes += length;
+      for (const { length } of blocks) batch.bytes += length;
     }
     return batch;
   }
@@ -343,10 +348,9 @@ export class ArchiveWriter {
   }
 
   /** Leaves a notice in each branch that the new one follows or closes. */
-  async #announce({ fork, closed }: ForkPlan): Promise<void> {
-    const { archive, branches, id: branch } = this.#taken;
-    for (const { id, newest: number } of branches) {
-      if (id !== fork.parent && closed[id]?.by !== this.#cluster) continue;
+  async #announce({ noticed }: ForkPlan): Promise<void> {
+    const { archive, id: branch } = this.#taken;
+    for (const { id, newest: number } of noticed) {
       // The writer of that branch also finds the closing in its next check.
       await putNotice(storeOfBranch(archive.store, id), { number, branch }).catch(
         nullIf(isExternal),

@@ -10,6 +10,7 @@ import type { GroupId } from '../../base/pure/ids.ts';
 import { restoreWhenRoom } from '../../base/system/restore-room.ts';
 import { Archive } from '../../cluster/archive/branches/archive.ts';
 import { ROOT } from '../../cluster/archive/branches/records.ts';
+import { hasTakenAll } from '../../cluster/archive/branches/taken.ts';
 import { openGroupsIn } from '../../cluster/archive/catalog-changes.ts';
 import type { Access } from '../../cluster/archive/encrypted-store.ts';
 import { lastWritten } from '../../cluster/archive/manifest.ts';
@@ -243,9 +244,8 @@ async function endComparison(parts: RecoveryParts, archive: ComparedArchive): Pr
     await reportRestoreLoss(parts, `${loss}, because ${damage}`);
   }
   const takenThrough = lastWritten(manifest);
-  const { choices, losses } = archive.comparison;
-  const hasTakenAll = losses.length === 0 && choices.every(({ otherPast }) => otherPast === null);
-  const taken = { archive: 'too late', takenThrough, hasTakenAll } as const;
+  const isWhole = hasTakenAll(archive.comparison, archive.survived, parts.losses.losses);
+  const taken = { archive: 'too late', takenThrough, hasTakenAll: isWhole } as const;
   const survived = notedSurvived({ ...archive.survived, ...taken });
   const nowMs = clock.calendar();
   const changes = [...survived, ...notedStart(nowMs), ...endLostPeriods(nowMs)];

@@ -16,7 +16,7 @@ import type { Sources } from '../sources.ts';
 import { throwWithRemedy } from '../store-errors.ts';
 import { chooseBranch, type Claimant } from './choice.ts';
 import { accessToBranch, announceBranch, drawBranchId } from './folders.ts';
-import { type ForkPlan, planFork, reasonOf, takenBy } from './fork.ts';
+import { type ForkPlan, planFork, reasonOf } from './fork.ts';
 import { guardRoot } from './others.ts';
 import {
   type Branch,
@@ -35,6 +35,7 @@ import {
   successorOf,
   writerOf,
 } from './records.ts';
+import { takenBy } from './taken.ts';
 
 /** Options of `findDestination`. */
 export interface DestinationOptions extends Access {

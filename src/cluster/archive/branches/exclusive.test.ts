@@ -70,6 +70,11 @@ const CASES: Readonly<Record<string, readonly [Archived[], Archived[], string[]]
     [],
   ],
   'a dropped database': [[row('shop', 'a5', ENDED)], [], []],
+  'a database that nobody has written': [
+    [row('shop', 'a1', { spans: [spanNamed('shop', { pageCount: 0 })] })],
+    [],
+    [],
+  ],
   'a database without a base': [[row('shop', '')], [], []],
   'content that a load has replaced': [
     [row('shop', 'a5', ENDED), row('shop', 'x9')],

@@ -3,7 +3,13 @@
 import { timeText } from '../../../database/history/moment.ts';
 import { type Ancestry, contains } from '../../../database/state/runs.ts';
 import { volumeOf } from '../../catalog/volume-rules.ts';
-import { ancestryInArchive, type Archived, lastSpanOf, type Manifest } from '../manifest.ts';
+import {
+  ancestryInArchive,
+  type Archived,
+  isAsRestored,
+  lastSpanOf,
+  type Manifest,
+} from '../manifest.ts';
 
 /** A database or a volume, and the time of its last write in a branch. */
 export interface ExclusiveWrites {
@@ -50,15 +56,17 @@ export class KnownStates {
 
 /** Returns the living databases and volumes of a branch whose last state is not `isKept`. */
 export function writesOnlyIn(
-  { databases }: Manifest,
-  isKept: (state: Ancestry) => boolean,
+  manifest: Manifest,
+  isKept: (state: Ancestry, kind: ExclusiveWrites['kind']) => boolean,
 ): ExclusiveWrites[] {
+  const { databases } = manifest;
   const found = new Map<string, ExclusiveWrites>();
   for (const rows of Map.groupBy(Object.values(databases), ({ lineage }) => lineage).values()) {
     const living = rows.find(({ endedMs }) => endedMs === null);
     const stored = rows.findLast(({ spans }) => spans.length > 0);
-    if (living === undefined || stored === undefined || isKept(ancestryInArchive(stored))) continue;
+    if (living === undefined || stored === undefined) continue;
     const subject = subjectOf(living);
+    if (isKept(lastWriteOf(manifest, stored), subject.kind)) continue;
     const key = `${subject.kind} ${subject.name}`;
     const clockMs = Math.max(lastSpanOf(stored).end.clockMs, found.get(key)?.clockMs ?? 0);
     found.set(key, { ...subject, clockMs });
@@ -66,10 +74,7 @@ export function writesOnlyIn(
   return [...found.values()];
 }
 
-/**
- * Summarizes a result of `writesOnlyIn` that is not empty. The last writes come first, because a
- * restore counts as a write to each database, and must not hide those that clients have written.
- */
+/** Summarizes a result of `writesOnlyIn` that is not empty. The last writes come first. */
 export function writesText(writes: readonly ExclusiveWrites[]): string {
   const nameOf = ({ kind, name }: ExclusiveWrites): string =>
     kind === 'volume' ? `the volume ${name}` : name;
@@ -78,6 +83,14 @@ export function writesText(writes: readonly ExclusiveWrites[]): string {
   const more = writes.length > NAMES_MAX ? ` and ${writes.length - NAMES_MAX} more` : '';
   const lastMs = writes.reduce((last, { clockMs }) => Math.max(last, clockMs), 0);
   return `writes to ${names}${more} until ${timeText(lastMs)}`;
+}
+
+/** An empty database has no write, and the state that a restore gives to a database is none. */
+function lastWriteOf(manifest: Manifest, row: Archived): Ancestry {
+  const { point, end, pageCount } = lastSpanOf(row);
+  if (pageCount === 0 && end.index === point.index) return [];
+  const ancestry = ancestryInArchive(row);
+  return isAsRestored(manifest, row) ? ancestry.filter(([, last]) => last < row.begins) : ancestry;
 }
 
 function subjectOf(row: Archived): Pick<ExclusiveWrites, 'kind' | 'name'> {

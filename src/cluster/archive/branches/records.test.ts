@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { PREDECESSORS_MAX } from '../../../replication/journal/lineage.ts';
 import { branchBy, closingBy, damagedBranch, forkFrom } from './branches.suite.ts';
 import {
+  branchesToRekey,
   type BranchFacts,
   type Closing,
   closingOf,
@@ -167,4 +168,18 @@ test('mergedClosings() keeps all present branches, and the last of the deleted o
     ...Object.fromEntries(gone.slice(0, PREDECESSORS_MAX)),
     root: CLOSING,
   });
+});
+
+test("branchesToRekey() spares other clusters' branches while one of them may be in use", () => {
+  const third = branchBy('third', 'c', { fork: forkFrom('b', 300), closed: { root: SETTLED } });
+  const cases = [
+    [[FIRST, next()], 'old', 0, 'root b'],
+    [[FIRST, next()], 'new', 200, 'b'],
+    [[FIRST, next(CLOSING)], 'new', 100, 'b'],
+    [[FIRST, next(CLOSING)], 'new', 101, 'root b'],
+    [[FIRST, next(CLOSING), third], 'new', 101, 'root b c'],
+    [[FIRST, next(CLOSING), third], 'third', 999, 'c'],
+  ] as const;
+  for (const [all, cluster, answeredMs, expected] of cases)
+    assert.equal(idsOf(branchesToRekey(all, cluster, answeredMs)), expected);
 });

@@ -10,12 +10,9 @@
 import type { ClusterId } from '../../../base/pure/ids.ts';
 import { PREDECESSORS_MAX } from '../../../replication/journal/lineage.ts';
 import type { Manifest } from '../manifest.ts';
-import type { BranchId, Closing, Closings } from './stored.ts';
+import { type BranchId, type Closing, type Closings, ROOT } from './stored.ts';
 
-export type { BranchId, Closing, Closings, Fork } from './stored.ts';
-
-/** The branch of the first writer. Its objects lie directly in the archive's place. */
-export const ROOT: BranchId = 'root';
+export { type BranchId, type Closing, type Closings, type Fork, ROOT } from './stored.ts';
 
 /** A branch that has a log, or has had one. */
 export interface BranchFacts {
@@ -77,6 +74,22 @@ export function successorOf(
   const { replaced = [], cluster: by = null } = all.find(({ id }) => id === ROOT)?.manifest ?? {};
   const atMs = replaced.find((one) => one.cluster === cluster)?.atMs;
   return atMs === undefined || by === null ? null : { by, atMs };
+}
+
+/**
+ * Returns the branches whose key `cluster` may change: its own, and those that follow them. The
+ * cluster may be a trial with a key of its own, so it leaves the rest alone while any of them is
+ * open, or was closed after `answeredMs`. The writer of such a branch may be about to open it.
+ */
+export function branchesToRekey<B extends BranchFacts>(
+  all: readonly B[],
+  cluster: ClusterId,
+  answeredMs: number,
+): B[] {
+  const isOwn = (branch: B): boolean => lineOf(all, branch).some((b) => writerOf(b) === cluster);
+  const isLeft = (branch: B): boolean => (closingOf(all, branch)?.atMs ?? Infinity) < answeredMs;
+  const isAlone = all.every((branch) => isOwn(branch) || isLeft(branch));
+  return all.filter((branch) => isAlone || isOwn(branch));
 }
 
 /**

@@ -14,7 +14,7 @@ import type { ProblemReport } from '../../../base/pure/problems/problem.ts';
 import { sh } from '../../../base/pure/sh.ts';
 import type { Scope } from '../../../base/system/scope.ts';
 import { noted, readNotes } from '../../catalog/archive-notes.ts';
-import { FURTHER_SUBJECT } from '../../catalog/losses.ts';
+import { dismissedLoss, FURTHER_SUBJECT } from '../../catalog/losses.ts';
 import { STEP_MS } from '../../control/parts.ts';
 import type { Shared } from '../backlogs.ts';
 import { EncryptedStore, numbered } from '../encrypted-store.ts';
@@ -27,6 +27,7 @@ import { announceBranch, listBranches, signOf, storeOfBranch, urlOfBranch } from
 import { changeKeyOf, removeBranch, type WholeArchive } from './others.ts';
 import { type Branch, isBegun, isReadable, readBranches } from './read.ts';
 import {
+  branchesToRekey,
   type BranchFacts,
   type BranchId,
   type Closing,
@@ -100,6 +101,7 @@ export class BranchUpkeep {
       others === this.#handled?.others && lossesKeyOf(shown) === this.#handled.losses;
     if (isHandled && Object.keys(expired).length === 0) return;
     this.#expired = {};
+    await this.#endContainedLosses();
     const unsettled = others.filter((one) => !isSettled(this.#all, one));
     const dismissed = await this.#report(unsettled);
     const closed = { ...mergedClosings(this.#all, this.#options.id), ...expired, ...dismissed };
@@ -126,6 +128,20 @@ export class BranchUpkeep {
   #reportedIds(): string[] {
     const { losses } = this.#shared.parts.agent.catalog;
     return losses.flatMap(({ kind, subject }) => (kind === 'archive-branch' ? subject : []));
+  }
+
+  /** A recovery may have taken all writes of a branch that the cluster had reported before. */
+  async #endContainedLosses(): Promise<void> {
+    const { agent, table } = this.#shared.parts;
+    const isTaken = (branch: Branch): boolean => {
+      const closing = this.#closingOf(branch);
+      return closing?.isContained === true && closing.by === this.#options.cluster;
+    };
+    const taken = new Set(this.#others.filter(isTaken).map(({ id }) => id));
+    const changes = agent.catalog.losses.flatMap(({ kind, subject, id }) =>
+      kind === 'archive-branch' && taken.has(subject) && id !== undefined ? dismissedLoss(id) : [],
+    );
+    if (changes.length > 0) await table.change(changes, STEP_MS);
   }
 
   /** Returns the closings of the branches that the operator has dismissed. */
@@ -161,8 +177,9 @@ export class BranchUpkeep {
     const own = KnownStates.of([this.#log.manifest]);
     const writes = manifest === null ? [] : writesOnlyIn(manifest, (state) => own.contain(state));
     const content = writes.length > 0 ? `has ${writesText(writes)}` : 'may have changes';
+    // A stored loss keeps its text, although a recovery may close the branch.
     const choice =
-      this.#closingOf(branch) === null ? '. A restore must choose between the two' : '';
+      this.#closingOf(branch) === null ? '. A restore must choose while both are open' : '';
     const lack = `The branch ${id} of the archive ${content} that this cluster lacks`;
     return {
       kind: 'archive-branch',
@@ -218,9 +235,10 @@ export class BranchUpkeep {
 
   /** The writer's manifest must have the closings of the branches that go. */
   async #tidyUp(): Promise<void> {
-    const { archive, isOld, waitMs } = this.#options;
+    const { archive, cluster, isOld, waitMs } = this.#options;
     const nowMs = this.#shared.parts.clock.calendar();
     const all = this.#all;
+    const toRekey = branchesToRekey(all, cluster, nowMs - waitMs);
     const mayBorrow = (one: BranchFacts): boolean =>
       !isSettled(all, one) && one.manifest !== null && subjectsWithoutBase(one.manifest).length > 0;
     for (const branch of this.#others) {
@@ -234,7 +252,7 @@ export class BranchUpkeep {
         this.#removed.add(branch.id);
       } else if (isDue && !all.some(mayBorrow))
         this.#expired = { ...this.#expired, [branch.id]: { ...closing, isExpired: true } };
-      else await changeKeyOf(archive, branch);
+      else if (toRekey.includes(branch)) await changeKeyOf(archive, branch);
     }
   }
 }
