@@ -7,7 +7,6 @@ import type { GroupId } from '../../base/pure/ids.ts';
 import type { Run } from '../../database/state/runs.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
-import { ROOT } from '../archive/branches/stored.ts';
 import type { NewerInArchive } from '../catalog/survived.ts';
 
 /** A volume or a database. A volume has the lineage of its metadata database. */
@@ -123,11 +122,6 @@ export interface RecoveryPlan {
 
 /** No choice was made. */
 export const NO_PREFERENCE: Preference = { all: null, byName: [] };
-
-/** Whether a comparison was made with that branch as of its log object `through`. */
-export function isOfBranch(comparison: Comparison, branch: string, through: number): boolean {
-  return comparison.through === through && (comparison.branch ?? ROOT) === branch;
-}
 
 /** Whether the first start cannot do without the archive. */
 export function needsArchive({ newer, choices }: Comparison): boolean {

@@ -5,6 +5,7 @@ import type { Archive } from '../../cluster/archive/branches/archive.ts';
 import type { Branch } from '../../cluster/archive/branches/read.ts';
 import { openIn, ROOT, writerOf } from '../../cluster/archive/branches/records.ts';
 import { keysIn, type Notes } from '../../cluster/catalog/archive-notes.ts';
+import type { Comparison } from '../../cluster/databases/recovery-plan.ts';
 
 /**
  * Returns the open branches that one of `clusters` has written, the node's own first. A recovery
@@ -23,4 +24,9 @@ export function branchesToCompare(
   const related = archive.chosen === null ? openIn(archive.branches).filter(isRelated) : [];
   const own = related.find(({ id }) => id === noted) ?? related.at(-1) ?? archive.present;
   return [own, ...related.filter((branch) => branch !== own).reverse()];
+}
+
+/** Whether a comparison was made with that branch as of its log object `through`. */
+export function isOfBranch(comparison: Comparison, branch: string, through: number): boolean {
+  return comparison.through === through && (comparison.branch ?? ROOT) === branch;
 }

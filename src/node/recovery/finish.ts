@@ -26,11 +26,7 @@ import { notedSurvived, type Survived } from '../../cluster/catalog/survived.ts'
 import { skipLostTenures } from '../../cluster/catalog/tenures.ts';
 import { STEP_MS } from '../../cluster/control/parts.ts';
 import type { ClusterParts } from '../../cluster/databases/cluster-parts.ts';
-import {
-  type Comparison,
-  isOfBranch,
-  needsArchive,
-} from '../../cluster/databases/recovery-plan.ts';
+import { type Comparison, needsArchive } from '../../cluster/databases/recovery-plan.ts';
 import { endRecovery, type Recovery, saveRecovery } from '../../cluster/databases/recovery.ts';
 import { makePages } from '../../cluster/history/local-history.ts';
 import { timeText } from '../../database/history/moment.ts';
@@ -38,7 +34,7 @@ import { type Ancestry, ancestryOf } from '../../database/state/runs.ts';
 import { isLost } from '../../volume/past/lost-files.ts';
 import { takeCatalog } from './archived-catalog.ts';
 import { compareWithArchive } from './compare.ts';
-import { branchesToCompare } from './compared-branch.ts';
+import { branchesToCompare, isOfBranch } from './compared-branch.ts';
 import {
   keepOtherDatabase,
   noteMissedPeriods,

@@ -12,7 +12,6 @@ import type { ArchiveUse, NewerInArchive, Survived } from '../../cluster/catalog
 import {
   type ArchiveChoice,
   type Comparison,
-  isOfBranch,
   NO_PREFERENCE,
   type OwnSubject,
   type Preference,
@@ -25,6 +24,7 @@ import {
   type Survivor,
 } from '../../cluster/databases/survivor.ts';
 import { compareWithArchive } from './compare.ts';
+import { isOfBranch } from './compared-branch.ts';
 import { KeptGroups } from './kept-groups.ts';
 import { findOwnSubjects } from './own-subjects.ts';
 

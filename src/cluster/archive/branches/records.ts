@@ -10,9 +10,12 @@
 import type { ClusterId } from '../../../base/pure/ids.ts';
 import { PREDECESSORS_MAX } from '../../../replication/journal/lineage.ts';
 import type { Manifest } from '../manifest.ts';
-import { type BranchId, type Closing, type Closings, ROOT } from './stored.ts';
+import type { BranchId, Closing, Closings } from './stored.ts';
 
-export { type BranchId, type Closing, type Closings, type Fork, ROOT } from './stored.ts';
+export type { BranchId, Closing, Closings, Fork } from './stored.ts';
+
+/** The branch of the first writer. Its objects lie directly in the archive's place. */
+export const ROOT: BranchId = 'root';
 
 /** A branch that has a log, or has had one. */
 export interface BranchFacts {

@@ -5,9 +5,6 @@ import type { ClusterId } from '../../../base/pure/ids.ts';
 /** `ROOT`, or twelve hexadecimal digits. */
 export type BranchId = string;
 
-/** The branch of the first writer. Its objects lie directly in the archive's place. */
-export const ROOT: BranchId = 'root';
-
 /** Where a branch begins. */
 export interface Fork {
   /** The branch that served until `sinceMs`, or null if that is lost. */
