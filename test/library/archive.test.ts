@@ -296,7 +296,8 @@ test('a cluster goes on in a branch if a copy begins to use its archive', async 
   await db.databases.configure('main', {});
   {
     await using other = await start({ directory: copy, archive: url(path) });
-    await write(other, 'main', 'INSERT INTO t VALUES (2)', [path]);
+    // The original may notice the copy at once, and a reader must then choose.
+    await write(other, 'main', 'INSERT INTO t VALUES (2)', [`${path}?branch=root`]);
   }
   await db.execute('INSERT INTO t VALUES (3)');
   const loss = await until('the loss', () => problems.of('archive-branch') || null);
