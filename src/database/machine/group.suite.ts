@@ -26,6 +26,7 @@ import { failureOf } from '../state/failure.ts';
 import { LongRunner } from '../state/long-runner.ts';
 import type { LongRead, LongWork, LongWrite, Written } from '../state/long-work.ts';
 import { RunnerThread } from '../state/runner-thread.ts';
+import type { RunSource } from '../state/sequence.ts';
 import { SharedSqlite } from '../state/shared-sqlite.ts';
 import { DatabaseMachine } from './machine.ts';
 import type { ExecutionOptions } from './options.ts';
@@ -109,6 +110,7 @@ export interface TestNodeOptions {
   readonly functions: FunctionsFile;
   readonly isInternal: boolean;
   readonly mayStayBehind: boolean;
+  readonly runSource: RunSource;
   /** The thread of the default runner. Default: one of its own. */
   readonly thread: RunnerThread;
   /** Creates the runner for long jobs. By default, jobs wait until the test calls `work.run()`. */
@@ -148,6 +150,7 @@ export class TestNode {
       writeTimeoutMs,
       limits: () => this.limits,
       isInternal: given.isInternal,
+      runSource: given.runSource,
       account: given.mayStayBehind === true ? accountOf(disk) : undefined,
       sqlite: new SharedSqlite({ functions: given.functions ?? null }),
       makeLongWork: (versions) =>

@@ -6,7 +6,7 @@ import { globSync, writeFileSync } from 'node:fs';
 import type { Ended } from '../../cluster/program.ts';
 import { processTests, sh } from '../../volume/volume-test.ts';
 import { archivedContent, archiveOf, commit, contentOf, query, startAlone } from '../0.4/setup.ts';
-import { commandLineOf, mount, setVariables, WITNESS } from '../0.6/nodes.ts';
+import { commandLineOf, describeExport, mount, setVariables, WITNESS } from '../0.6/nodes.ts';
 import { address } from '../site.ts';
 import type { KeptHandoff, KeptRecovery, KeptSettings } from './make.ts';
 import * as setup from './setup.ts';
@@ -65,6 +65,20 @@ test('a node that release 0.7 has recovered keeps its data and archive, and grow
   site.start(commandLineOf(4, `--join ${address(6)}`));
   await site.ready(4);
   assert.deepEqual(await shopContentOf(site, 4), { ...after, main: content });
+});
+
+test('the archive of release 0.7 gives a time before its recovery', async () => {
+  await using stack = new AsyncDisposableStack();
+  const [site, { before, after }] = await restore<KeptRecovery>(stack, 'recovered');
+  setVariables(site);
+  const lost = `file://${site.path('unstarted/archive')}`;
+  const { stdout } = await site.call(['archive', 'list', lost, '--json']);
+  const { writtenAt } = JSON.parse(stdout) as { writtenAt: string };
+  const from = ['--from', archiveOf(site)];
+  assert.equal(await archivedContent(site, 'main', writtenAt), before.main);
+  assert.deepEqual(await describeExport(site, 'shop', ...from, '--at', writtenAt), before.shop);
+  assert.equal(await archivedContent(site, 'main'), after.main);
+  assert.deepEqual(await describeExport(site, 'shop', ...from), after.shop);
 });
 
 test('a recovery that release 0.7 has begun takes the missed writes from the archive', async () => {
