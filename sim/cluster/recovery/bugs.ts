@@ -156,6 +156,16 @@ export const RECOVERY_BUGS: Readonly<Record<string, Bug>> = {
     story: 'recovery/cases/missed-restore',
     edits: [['node/recovery/volumes.ts', '!knowsRestores', 'false']],
   },
+  'recovery: a missed restore leaves a gap in the archive': {
+    story: 'recovery/cases/missed-restore',
+    edits: [
+      [
+        'cluster/archive/branches/gaps.ts',
+        'byLineage.get(lineage) ?? []',
+        'byLineage.get(lineage)?.slice(-1) ?? []',
+      ],
+    ],
+  },
   'recovery: a restore that the lost nodes have ended runs again': {
     story: 'recovery/cases/asked-restore',
     edits: [['cluster/databases/recovery.ts', '...restores, ', '']],

@@ -1,10 +1,15 @@
 /** Sequences that `random.ts` draws only rarely. The same model judges them. */
 
+import { MemoryDisk } from '../../../src/base/disk/memory-disk.ts';
 import type { GroupId } from '../../../src/base/pure/ids.ts';
+import { openArchive } from '../../../src/cluster/archive/restore.ts';
+import { LATEST } from '../../../src/database/history/moment.ts';
+import { PageFile } from '../../../src/database/history/page-file.ts';
 import { CLUSTER_GROUP } from '../../../src/replication/host/node-ports.ts';
+import { momentFromArchive } from '../../../src/volume/past/from-archive.ts';
 import { unlink, upload } from '../blobs/programs.ts';
 import type { Plan } from '../plan.ts';
-import type { Era } from './era.ts';
+import { ARCHIVED_MS, type Era } from './era.ts';
 import { stopCatalogAt } from './operations.ts';
 import { VOLUMES } from './subjects.ts';
 import { commit } from './volume.ts';
@@ -142,7 +147,11 @@ async function missSecondRestore(era: Era): Promise<void> {
   era.starve(CLUSTER_GROUP);
   await restoreUpload(era);
   await era.stopArchive();
-  era.checks.push(() => expectNoUndo(era));
+  const clockMs = era.scene.world.clock.calendar();
+  era.checks.push(
+    () => expectNoUndo(era),
+    () => expectNoGap(era, clockMs),
+  );
 }
 
 /** The archive is ahead with one database, and the survivor has dropped another. */
@@ -165,6 +174,18 @@ async function expectNoUndo({ scene, survivor }: Era): Promise<void> {
   const request = { token: 'undo', volumes: ['shop'], at: null, isForced: false };
   const answer = await scene.ask(survivor, 'undo', ({ restores }) => restores.restore(request));
   scene.expectRefused(answer, 'a recovery has taken shop from the archive');
+}
+
+/** The archive has all that was served at that time, so an export must not warn. */
+async function expectNoGap({ scene }: Era, clockMs: number): Promise<void> {
+  const { cluster, world } = scene;
+  await world.sleep(ARCHIVED_MS);
+  const moment = { ...LATEST, clockMs };
+  const reader = await openArchive(cluster.bucket.access, { moment });
+  const makePages = (): PageFile => new PageFile(new MemoryDisk(), '/pages');
+  const request = { volume: 'shop', moment, only: [] };
+  using found = await momentFromArchive({ reader, makePages }, request);
+  world.violate('restored', found.warning);
 }
 
 async function restoreUpload({ subjects }: Era): Promise<void> {

@@ -17,7 +17,7 @@ import { isOf, readSubject, SUBJECTS, Subjects, VOLUMES } from './subjects.ts';
 const SYNCED_MS = 300;
 
 /** Within this time, a working archive has a change. */
-const ARCHIVED_MS = 6000;
+export const ARCHIVED_MS = 6000;
 
 /** The life of one cluster, up to the recovery of its survivor. Call `run` once. */
 export class Era {

@@ -12,7 +12,7 @@ import { volumeOf } from '../../catalog/volume-rules.ts';
 import type { Parts } from '../../control/parts.ts';
 import type { ArchivedEnd } from '../ahead.ts';
 import { openGroupsIn } from '../catalog-changes.ts';
-import { ancestryInArchive, type Archived, keyOf, type Manifest } from '../manifest.ts';
+import { ancestryInArchive, type Archived, groupOf, keyOf, type Manifest } from '../manifest.ts';
 import { passesThroughDigest } from '../older/digests.ts';
 import { knownPositionOf } from '../positions.ts';
 import { ArchiveAhead, type Sources } from '../sources.ts';
@@ -65,16 +65,27 @@ async function gapsOfRecovery({ reader, manifest }: ReadableBranch, heir: Heir):
     if (own === null) return false;
     const [jumpedFrom = Infinity] = recordOf(heir, group)?.jumps.at(-1) ?? [];
     const served = own.filter(([, last]) => last <= jumpedFrom);
-    if (contains(ancestryInArchive(log.archived), served)) return false;
+    const last = ancestryInArchive(log.archived);
+    if (contains(last, served)) return false;
+    // Only entries that change no page follow a seal.
+    const hasSeal = log.group === group && log.archived.ending === 'whole' && last.length > 0;
+    if (hasSeal && contains(served, last)) return false;
     return !(await passesThroughDigest(reader, log, served));
   };
   // A recovery may take the branch of a successor, whose groups have other numbers.
   const survivors = [...databases.values(), ...retired.values()].filter(hasSurvived);
   const byName = Map.groupBy(survivors, ({ name }) => name);
-  const hasNamesakeGoneOn = async (log: ArchivedEnd): Promise<boolean> => {
-    const own = byName.get(log.archived.name)?.filter(({ id }) => heir.inherited.has(id)) ?? [];
+  const byLineage = Map.groupBy(Object.entries(manifest.databases), ([, row]) => row.lineage);
+  const hasNamesakeGoneOn = async ({
+    archived: { name, lineage },
+  }: ArchivedEnd): Promise<boolean> => {
+    const own = byName.get(name)?.filter(({ id }) => heir.inherited.has(id)) ?? [];
+    if (own.length === 0) return false;
     const newest = Math.max(...own.map(({ id }) => id));
-    return own.length > 0 && (await hasGoneOn(newest, log));
+    // The survivor may have missed a load or a restore, and have a state from before that.
+    for (const [key, archived] of byLineage.get(lineage) ?? [])
+      if (!(await hasGoneOn(newest, { group: groupOf(key), key, archived }))) return false;
+    return true;
   };
   const cut: Record<string, number> = {};
   for (const log of openLogsIn(manifest, heir)) {
