@@ -115,7 +115,8 @@ export function replacedError({ id, role }: Member, successor: Successor): Quorl
     'wrong-cluster',
     `Cannot run as ${id}: its cluster was replaced by cluster ${cluster} at ` +
       `${rfc3339(atMs)}. ${writes}. To save them, run quorlite recover --separate ` +
-      `on a copy of ${source}, serve the copy at other addresses, and run quorlite backup. ` +
+      `on a copy of ${source}, serve the copy at other addresses, and run quorlite backup, ` +
+      'or quorlite volume export for a volume. ' +
       'To join the new cluster, keep this directory, and give the node a new one. ' +
       'If that cluster was only a trial, stop it, and run quorlite recover --accept-loss. ' +
       'See quorlite help recovery.md',
