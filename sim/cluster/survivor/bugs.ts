@@ -22,6 +22,14 @@ export const SURVIVOR_BUGS: Readonly<Record<string, Bug>> = {
     story: 'survivor/two-pasts/same-numbers',
     edits: [['node/recovery/strangers.ts', "laterCatalog !== 'two pasts'", 'true']],
   },
+  'survivor: two databases get one name': {
+    story: 'survivor/same-names/node',
+    edits: [['node/recovery/names.ts', '!kept.has(planned.name)', 'true']],
+  },
+  'survivor: two volumes get one name': {
+    story: 'survivor/same-names/node',
+    edits: [['node/recovery/names.ts', 'made === undefined', "made?.kind !== 'database'"]],
+  },
   'survivor: the archive takes a drop back without a question': {
     story: 'survivor/one-database/forgotten-drop',
     edits: [['node/recovery/compare.ts', "this.#node.laterCatalog === 'node'", 'false']],

@@ -14,6 +14,7 @@ import type { States } from '../states.ts';
 import { type Story, variant } from '../story.ts';
 import { setUp } from '../work.ts';
 import { tellOneDatabase, type TwoPasts } from './one-database.ts';
+import { tellSameNames } from './same-names.ts';
 import { SHORT_RETENTION_MS, tellSameNumbers, tellTwoPasts } from './two-pasts.ts';
 
 const ARCHIVED: Partial<Plan> = {
@@ -86,6 +87,9 @@ export const SURVIVOR_STORIES: readonly Story[] = [
     TWO_PASTS,
   ),
   storyOf('survivor/two-pasts/same-numbers', tellSameNumbers, TWO_PASTS),
+  ...(['node', 'archive'] as const).map((prefer) =>
+    storyOf(`survivor/same-names/${prefer}`, (scene) => tellSameNames(scene, prefer), TWO_PASTS),
+  ),
   ...Object.entries(ONE_DATABASE).map(([name, pasts]) =>
     storyOf(
       `survivor/one-database/${name}`,

@@ -183,7 +183,8 @@ async function expectPast(
   });
 }
 
-function expectState(
+/** Reports a violation if a volume or database has other content than it must. */
+export function expectState(
   { world }: AttachScene,
   name: string,
   { found, expected }: { readonly found: SubjectState | string; readonly expected: SubjectState },

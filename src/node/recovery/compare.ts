@@ -12,7 +12,6 @@ import {
 } from '../../cluster/archive/newer.ts';
 import { damageOf } from '../../cluster/archive/reader.ts';
 import type { ArchiveSource } from '../../cluster/archive/restore.ts';
-import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import type { NewerInArchive, Survived } from '../../cluster/catalog/survived.ts';
 import {
   type ArchiveChoice,
@@ -27,10 +26,10 @@ import {
 } from '../../cluster/databases/recovery-plan.ts';
 import type { SurvivingCatalog } from '../../cluster/databases/surviving-data.ts';
 import { LATEST } from '../../database/history/moment.ts';
-import { VOLUME_NAME_LENGTH_MAX } from '../../volume/core/volume-name.ts';
 import { type ArchivedMoment, momentFromArchive } from '../../volume/past/from-archive.ts';
 import type { FileState } from '../../volume/past/moment.ts';
 import { settingsToTake } from './archived-catalog.ts';
+import { takeOtherName, withNamesakesPaired } from './names.ts';
 import { hasGoneOn, type Pasts, pastsOf } from './pasts.ts';
 import { lineageInArchive, strangersIn, withStrangersApart } from './strangers.ts';
 
@@ -51,8 +50,6 @@ interface Offer extends Pick<ArchiveChoice, 'change' | 'clockMs' | 'states' | 'w
   /** Whether it follows the node's state, given that both are of one past. */
   follows(own: ConsistentState): boolean;
 }
-
-const OTHER_PAST = '-other-past';
 
 /** @throws {QuorliteError} `disk` if the archive cannot be read; `disk-full` */
 export async function compareWithArchive(sides: Sides): Promise<Comparison> {
@@ -140,7 +137,7 @@ class Comparer {
       newer,
       strangers,
       catalog,
-      choices,
+      choices: withNamesakesPaired(choices, this.#sides.own),
       losses: this.#losses,
     };
   }
@@ -166,7 +163,11 @@ class Comparer {
     const { all, byName } = this.#sides.preference;
     const side =
       byName.findLast(([name]) => name === subject.name || name === rival?.name)?.[1] ?? all;
-    return { ...choice, otherPast: this.#freeNameAfter(subject), source: side ?? 'undecided' };
+    return {
+      ...choice,
+      otherPast: takeOtherName(subject, this.#names),
+      source: side ?? 'undecided',
+    };
   }
 
   async #pastsOf(own: ConsistentState, { isNewer, states }: Offer): Promise<Pasts> {
@@ -246,17 +247,6 @@ class Comparer {
       (manifest.appVersion ?? null) !== found.catalog.orders.version ||
       settingsToTake(manifest, survived, found.catalog).length > 0;
     return differs ? (preference.all ?? 'undecided') : 'node';
-  }
-
-  #freeNameAfter({ kind, name }: Subject): string {
-    for (let number = 1; ; number++) {
-      const suffix = number === 1 ? OTHER_PAST : `${OTHER_PAST}-${number}`;
-      const free = name.slice(0, VOLUME_NAME_LENGTH_MAX - suffix.length).toWellFormed() + suffix;
-      const database = kind === 'volume' ? metadataDatabaseOf(free) : free;
-      if (this.#names.has(database)) continue;
-      this.#names.add(database);
-      return free;
-    }
   }
 }
 

@@ -1,5 +1,6 @@
 /** Executes the plan of a recovery for drops, for names, and for the databases outside volumes. */
 
+import { must } from '../../base/pure/assert.ts';
 import { CleanupStack } from '../../base/pure/cleanup-stack.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { nullIf } from '../../base/system/failures.ts';
@@ -24,6 +25,7 @@ import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts
 import type { RebuiltPages } from '../../volume/past/moment.ts';
 import { recordsOf } from '../../volume/tables/databases.ts';
 import { isAfter } from './compare.ts';
+import { namesAfter, type PlannedName } from './names.ts';
 import { ownPagesOf } from './own-pages.ts';
 import {
   type ComparedArchive,
@@ -85,23 +87,28 @@ export async function keepOtherDatabase(
       : await archivedPages(parts, archive, choice);
   if (found === undefined || found === null) return;
   using _pages = found.pages;
-  await reportOtherPast(parts, choice);
+  const planned = namesAfter(parts.plan.own, archive.comparison).get(lineage);
+  await reportOtherPast(parts, { ...choice, name: planned?.name ?? choice.name });
   // No sink may get its rows a second time.
   await replace(parts, { ...found, name, settings: {} });
 }
 
 /** Takes the names and the writes that the plan takes from the archive. */
 export async function takeDatabases(parts: RecoveryParts, archive: ComparedArchive): Promise<void> {
-  const { newer, choices, catalog } = archive.comparison;
+  const { newer, choices } = archive.comparison;
+  const names = namesAfter(parts.plan.own, archive.comparison);
+  for (const [lineage, planned] of names)
+    if (planned.name !== planned.wanted) await giveUpName(parts, lineage, planned);
   const records = byLineage(parts);
   const chosen = new Map(choices.map((choice) => [choice.archivedLineage, choice]));
   for (const { kind, lineage, volume, name: archivedName } of newer) {
     if (volume !== null || kind === 'drop' || kind === 'users') continue;
     const choice = chosen.get(lineage);
     const own = parts.own.get(choice?.lineage ?? lineage);
-    const name = catalog === 'archive' ? archivedName : (own?.name ?? archivedName);
-    if (isMadeAnew(parts, parts.agent.named.get(name)?.record)) continue;
     if (own === undefined && choice?.source !== 'archive') continue;
+    const planned = names.get(choice?.lineage ?? lineage);
+    const { name } = must(planned, () => `No name is planned for ${archivedName}`);
+    if (isMadeAnew(parts, parts.agent.named.get(name)?.record)) continue;
     // Another recovery has used the same new numbers as this one, for other databases.
     await giveName(parts, name, own && records.get(own.lineage));
     if (choice?.source === 'archive') await takeArchived(parts, archive, { choice, own, name });
@@ -125,6 +132,18 @@ export async function takeBackLostCopy(parts: RecoveryParts, subject: OwnSubject
   }
   await reportLostCopy(parts, name, `went back to ${momentText(rebuilt.point)}`);
   await replace(parts, { ...rebuilt, name, settings: {} });
+}
+
+/** Reports that a database cannot have its name, and renames it if the node has it. */
+async function giveUpName(
+  parts: RecoveryParts,
+  lineage: GroupId,
+  { name, wanted, side }: PlannedName,
+): Promise<void> {
+  if (parts.agent.named.has(name)) return;
+  const cause = 'because another database has that name';
+  await reportLoss(parts, `The ${side}'s database ${wanted} is now called ${name}, ${cause}`);
+  if (parts.own.has(lineage)) await giveName(parts, name, byLineage(parts).get(lineage));
 }
 
 async function takeArchived(

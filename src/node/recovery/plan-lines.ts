@@ -11,6 +11,7 @@ import {
   type Subject,
 } from '../../cluster/databases/recovery-plan.ts';
 import { timeText } from '../../database/history/moment.ts';
+import { namesAfter, type PlannedName } from './names.ts';
 
 /** What becomes of a volume or database. */
 export type Outcome =
@@ -36,16 +37,17 @@ export interface PlanLine extends Pick<Subject, 'kind' | 'name'> {
 /** Returns the lines, volumes first. */
 export function linesOf({ own, comparison, keepsUnproven }: RecoveryPlan): PlanLine[] {
   const choices = new Map(comparison?.choices.map((choice) => [choice.lineage, choice]));
+  const names = comparison && namesAfter(own, comparison);
   const lines: PlanLine[] = [];
   for (const subject of own) {
     const choice = choices.get(subject.lineage);
     choices.delete(subject.lineage);
-    const line = ownLineOf(subject, keepsUnproven);
-    const name =
-      comparison?.catalog === 'archive' ? renamed(subject, comparison.newer) : subject.name;
-    lines.push({ ...(choice === undefined ? line : chosenLineOf(choice, line)), name });
+    const ownLine = ownLineOf(subject, keepsUnproven);
+    const line = choice === undefined ? ownLine : chosenLineOf(choice, ownLine);
+    lines.push(named({ ...line, name: subject.name }, names?.get(subject.lineage)));
   }
-  for (const choice of choices.values()) lines.push(chosenLineOf(choice, null));
+  for (const choice of choices.values())
+    lines.push(named(chosenLineOf(choice, null), names?.get(choice.lineage)));
   return lines.sort((a, b) => b.kind.localeCompare(a.kind) || (a.name < b.name ? -1 : 1));
 }
 
@@ -111,12 +113,11 @@ function chosenLineOf(choice: ArchiveChoice, own: PlanLine | null): PlanLine {
   };
 }
 
-function renamed(
-  { kind, name, lineage }: Subject,
-  newer: NonNullable<RecoveryPlan['comparison']>['newer'],
-): string {
-  const change = newer.find((one) => one.lineage === lineage && one.kind !== 'drop');
-  return kind === 'database' && change !== undefined ? change.name : name;
+function named(line: PlanLine, planned: PlannedName | undefined): PlanLine {
+  if (planned === undefined) return line;
+  const { name, wanted } = planned;
+  const lostName = name === wanted ? [] : [`the name ${wanted}, which another database has`];
+  return { ...line, name, givenUp: [...line.givenUp, ...lostName] };
 }
 
 function timeOf(clockMs: number): string | null {
