@@ -2,13 +2,11 @@
 
 import { messageOf } from '../../../src/base/pure/errors.ts';
 import type { DatabaseRecord } from '../../../src/cluster/catalog/records.ts';
-import { NodeDatabases } from '../../../src/cluster/databases/databases.ts';
 import { recoveryPathIn } from '../../../src/cluster/databases/recovery.ts';
 import { type DiskImage, writeImage } from '../../common/disk-image.ts';
 import type { Draw } from '../../common/random.ts';
 import { SimulatedKernel } from '../../volume/kernel.ts';
 import type { Cluster } from '../cluster.ts';
-import { intercept } from '../intercept.ts';
 import { DATA, Machine, type Running } from '../machine.ts';
 import { drawRoom } from '../recover.ts';
 import type { States } from '../states.ts';
@@ -75,7 +73,6 @@ export class CopyRecovery {
   async run(acceptsLoss: boolean): Promise<Recovered | Failure> {
     const { world } = this.#cluster;
     const machine = this.#machine;
-    using _restores = holdRestores();
     writeImage(machine.disk, this.#copy.image);
     const room = drawRoom(world, machine, this.#draw);
     await planCopy(world, machine);
@@ -181,16 +178,4 @@ function changedFilesOf(before: DiskImage, after: DiskImage): string[] {
     one !== undefined && other !== undefined && Buffer.compare(one, other) === 0;
   const paths = new Set([...before.files.keys(), ...after.files.keys()]);
   return [...paths].filter((path) => !isSame(before.files.get(path), after.files.get(path)));
-}
-
-/** A restore that was asked for before the loss would go on, and replace the recovered state. */
-function holdRestores(): Disposable {
-  const wait = (): Promise<void> => new Promise(() => {});
-  return intercept(NodeDatabases.prototype, 'enter', (enter) => {
-    return function (this: NodeDatabases, ...given) {
-      const parts = enter.apply(this, given);
-      Object.defineProperty(parts.reconciler, 'restoreVolumes', { get: () => wait, set: () => {} });
-      return parts;
-    };
-  });
 }
