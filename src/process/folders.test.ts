@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { loadSecrets } from '../base/net/cluster-secrets.ts';
 import { silentLogger } from '../base/pure/logger.ts';
 import { FileChanges } from '../base/system/file-changes.ts';
-import { SYSTEM_CLOCK } from '../base/system/system.ts';
+import { SystemClock } from '../base/system/system.ts';
 import { bindMounts, WITHOUT_MOUNTS as skip } from './bind-mounts.suite.ts';
 import { withoutLinks } from './folders.ts';
 import { resolveTrusted } from './pinned-path.ts';
@@ -38,7 +38,7 @@ test("resolveTrusted() leads to a mount of this node's volumes, and not into it"
 test('FileChanges stops looking at a file when its link leads into a volume', { skip }, (t) => {
   const { root, tableReads } = bindMounts(t);
   let nowMs = 0;
-  t.mock.method(SYSTEM_CLOCK, 'now', () => nowMs);
+  t.mock.method(SystemClock.prototype, 'now', () => nowMs);
   fs.symlinkSync('other/a.db', `${root}/key`);
   const changes = new FileChanges([`${root}/other/a.db`, `${root}/key`]);
   fs.unlinkSync(`${root}/key`);
