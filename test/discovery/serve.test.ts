@@ -47,6 +47,8 @@ async function waitForCluster(programs: readonly Program[]): Promise<void> {
       if (!response.ok) return null;
       const members = (await response.json()) as object;
       return Object.keys(members).length === programs.length ? true : null;
+    }).catch((cause: unknown) => {
+      throw new Error(programs.map(({ stdout, stderr }) => stdout + stderr).join('\n'), { cause });
     });
   }
 }

@@ -22,6 +22,8 @@ export class Contacts {
   /** The cluster members listed in the join response. */
   #hosts: readonly Member[] = [];
   #hasLeader = false;
+  /** The peers that have had to reconnect since `greetAgain`. Null before its first call. */
+  #reconnected: Set<NodeId> | null = null;
 
   constructor(
     { clock, transport }: { readonly clock: Clock; readonly transport: Transport },
@@ -72,12 +74,13 @@ export class Contacts {
 
   /**
    * Sets the handshake message that this node sends on each new connection. Closes all existing
-   * connections, so that peers reconnect and receive the new message.
+   * connections, so that peers reconnect and receive the new message. A handshake that is under way
+   * may still deliver the old message, so each other peer's next connection is closed too.
    */
   greetAgain(hello: Hello): void {
     this.#transport.setHello(hello);
-    for (const { id } of this.#transport.connected())
-      this.#transport.disconnect(id, 'this node must reconnect to send an updated handshake');
+    this.#reconnected = new Set();
+    for (const { id } of this.#transport.connected()) this.#reconnectOnce(id);
   }
 
   /**
@@ -109,6 +112,7 @@ export class Contacts {
    * reconnection is counted in the `joins` metric.
    */
   onConnected(hello: Member): void {
+    if (!this.#hasLeader) this.#reconnectOnce(hello.id);
     const known = this.#lost.get(hello.id);
     this.#lost.delete(hello.id);
     if (known?.incarnation !== hello.incarnation) return;
@@ -119,5 +123,11 @@ export class Contacts {
 
   onDisconnected(member: Member): void {
     this.#lost.set(member.id, member);
+  }
+
+  #reconnectOnce(id: NodeId): void {
+    if (this.#reconnected === null || this.#reconnected.has(id)) return;
+    this.#reconnected.add(id);
+    this.#transport.disconnect(id, 'this node must reconnect to send an updated handshake');
   }
 }
