@@ -32,3 +32,30 @@ for (const handshake of [1, 2, 3, 4])
       await peer.until(() => foundersHeard() === 'a,b', 'the new founders');
       assert.equal(foundersHeard(), 'a,b');
     });
+
+/** Returns contacts that have just changed their handshake, and the peers that they disconnect. */
+function greetedContacts() {
+  const disconnected = [];
+  const transport = {
+    setHello: () => {},
+    connected: () => [{ id: 'b' }],
+    disconnect: (id) => disconnected.push(id),
+  };
+  const options = { self: 'a', plan: EMPTY_JOIN_PLAN, measures: new Measures() };
+  const contacts = new Contacts({ clock: realClock, transport }, options);
+  contacts.greetAgain(helloOf('a', 'a:1'));
+  return { contacts, disconnected };
+}
+
+test('after greetAgain(), each peer has to reconnect only once', () => {
+  const { contacts, disconnected } = greetedContacts();
+  for (const id of ['b', 'c', 'b', 'c']) contacts.onConnected(helloOf(id, `${id}:1`));
+  assert.deepEqual(disconnected, ['b', 'c']);
+});
+
+test('once a leader is known, a new connection stays', () => {
+  const { contacts, disconnected } = greetedContacts();
+  contacts.onLeader();
+  contacts.onConnected(helloOf('c', 'c:1'));
+  assert.deepEqual(disconnected, ['b']);
+});
