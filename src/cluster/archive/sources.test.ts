@@ -10,7 +10,7 @@ const TO = { index: 9, clockMs: 2000, digest: '22'.repeat(16) };
 const RUNS = { earlier: [['aa'.repeat(8), 5]], id: 'bb'.repeat(8) };
 const LAST = { index: TO.index, digest: TO.digest, runs: RUNS };
 const BLOCK = encodeEntries(FROM, { ...TO, settings: 0 }, [{ index: 9, data: Uint8Array.of(1) }]);
-const GOLDEN_RUNS = `01${'aa'.repeat(8)}05` + `08${'bb'.repeat(8)}`;
+const GOLDEN_RUNS = '01aaaaaaaaaaaaaaaa0508bbbbbbbbbbbbbbbb';
 
 /** Returns the sources of a lone node whose history is `BLOCK`, and a way to ask it as a peer. */
 function loneNode() {

@@ -15,16 +15,16 @@ const END = {
   digest: '22'.repeat(16),
   runs: { earlier: [['aa'.repeat(8), 5]], id: 'bb'.repeat(8) },
 };
-const REVISION = '0300000000000000' + '0a00000000000000';
-const POSITION = '0900000000000000' + `10${'22'.repeat(16)}`;
-const RUNS = `01${'aa'.repeat(8)}05` + `08${'bb'.repeat(8)}`;
+const REVISION = '03000000000000000a00000000000000';
+const POSITION = `090000000000000010${'22'.repeat(16)}`;
+const RUNS = '01aaaaaaaaaaaaaaaa0508bbbbbbbbbbbbbbbb';
 
 /** Sets a header through a follower. Returns the leader's answer as sent, and as understood. */
 async function setThroughFollower({ isSealed }) {
   const clock = { now: () => 0 };
   let handler;
   let sent;
-  new Headers({
+  void new Headers({
     clock,
     rpc: { handle: (_topic, given) => (handler = given) },
     machine: { changedIndex: 0, setHeader: ({ revision }) => revision, recorder: { last: END } },
