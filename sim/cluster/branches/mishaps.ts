@@ -7,7 +7,16 @@ import type { Side } from '../../../src/cluster/databases/recovery-plan.ts';
 import { timeText } from '../../../src/database/history/moment.ts';
 import { runRecover } from '../recover.ts';
 import { drop, type Ids, readAll } from './contents.ts';
-import { type Found, idsIn, type Mark, type States, statesOf, textOf } from './model.ts';
+import {
+  type Found,
+  idsIn,
+  type Mark,
+  type Reading,
+  type States,
+  statesOf,
+  type Survey,
+  textOf,
+} from './model.ts';
 import type { BranchScene } from './scene.ts';
 import { Site, type SiteImage } from './site.ts';
 
@@ -22,6 +31,9 @@ export interface RestoreWish {
 
 /** A restored cluster has its first write in the archive within this time. */
 export const UPLOADED_MS = 5000;
+
+/** A restore takes longer than this to read the archive. */
+const LOOK_MS = 25;
 
 /** Switches production off, and gives it the disks of an image. They stay off until `start`. */
 export function takeDisksOf(scene: BranchScene, image: SiteImage): Site {
@@ -158,8 +170,9 @@ function judgeRecovery({ model, world }: BranchScene, before: States, after: Sta
 }
 
 /** Returns a new cluster, which must have what a reader gives. */
-async function restored(scene: BranchScene, { branch, at }: RestoreWish): Promise<Site> {
+async function restored(scene: BranchScene, wish: RestoreWish): Promise<Site> {
   const { model, world, reader, size } = scene;
+  const { branch, at } = wish;
   const { branches, present } = await scene.survey();
   const source = must(branch ?? present ?? undefined, () => 'The operator must choose a branch');
   const last = must(branches.get(source), () => `The archive lacks ${source}`);
@@ -174,19 +187,38 @@ async function restored(scene: BranchScene, { branch, at }: RestoreWish): Promis
   const site = new Site(scene, { kind: 'new', size, restores }, model.begin(new Map()));
   site.client.source = branch ?? null;
   site.branch = source;
-  await site.start();
+  const [, later] = await Promise.all([site.start(), surveysDuringRestore(scene, site)]);
+  const isAmbiguous = branch === undefined && later.some((survey) => survey.present === null);
+  if (isAmbiguous && site.halt?.includes('?branch=') === true) {
+    site.crash('power');
+    return await restored(scene, { ...wish, branch: source });
+  }
   const states = await statesIn(scene, site);
   model.judgeOnePast('a restored cluster', states);
-  const expected = statesOf(reading);
-  // A cluster that still runs may have uploaded more meanwhile.
+  const laterEnds = later.flatMap((one) => one.branches.get(branch ?? one.present ?? source) ?? []);
+  // The restore may have read an upload that came between two surveys.
   const isSame = ([name, ids]: [string, Ids]): boolean =>
     ids.every((id, place) => states.get(name)?.[place] === id) &&
     (states.get(name)?.length ?? 0) <= (at === undefined ? Infinity : ids.length);
-  if (![...expected].every(isSame))
-    world.violate('restored', `a restore gives ${textOf(states)}, and not ${textOf(expected)}`);
+  const isRestored = (one: Reading): boolean => [...statesOf(one)].every(isSame);
+  if (!isRestored(reading) && (at !== undefined || !laterEnds.some(isRestored))) {
+    const expected = textOf(statesOf(reading));
+    world.violate('restored', `a restore gives ${textOf(states)}, and not ${expected}`);
+  }
   site.past = model.begin(states);
-  if (at !== undefined) model.onRejected(idsIn(statesOf(last)));
+  if (at !== undefined) model.onRejected([last, ...laterEnds].map(statesOf).flatMap(idsIn));
   return site;
+}
+
+/** Production goes on beside a drill, which may read any of the archives that result. */
+async function surveysDuringRestore(scene: BranchScene, drill: Site): Promise<Survey[]> {
+  const { production, world } = scene;
+  const surveys: Survey[] = [];
+  while (production.first.running !== null && drill.isStarting && !drill.hasUploaded) {
+    surveys.push(await scene.survey());
+    await world.sleep(LOOK_MS);
+  }
+  return surveys;
 }
 
 /** Reads a cluster that has just started. The operator drops a volume that is left out. */

@@ -47,6 +47,8 @@ export class Site {
   hasUploaded = false;
   /** Whether the archive has had everything since the start. Nothing may stop the cluster then. */
   isEstablished = false;
+  /** Whether `start` still waits for an answer. */
+  isStarting = false;
   /** Why a node has exited or a write was refused, or null. */
   halt: string | null = null;
   readonly isRestored: boolean;
@@ -101,8 +103,10 @@ export class Site {
     this.halt = null;
     this.hasUploaded = false;
     this.isEstablished = false;
+    this.isStarting = true;
     for (const machine of this.machines) machine.start();
     await this.read('list', ({ db }) => db.databases.list());
+    this.isStarting = false;
   }
 
   crash(how: 'kill' | 'power'): void {
