@@ -50,7 +50,11 @@ export async function pastsOf(
     const isProven = offered < group && replacedEnd !== undefined && hasState(offered, replacedEnd);
     return isProven ? 'one' : 'two';
   }
-  if (archivedEnd.digest === end.digest || hasState(group, archivedEnd)) return 'one';
+  if (archivedEnd.digest === end.digest) return 'one';
+  if (hasState(group, archivedEnd)) {
+    const isInUse = (survived.logs[group]?.name ?? null) !== null;
+    return isInUse && mayHaveEndedBefore(archived, end) ? 'two' : 'one';
+  }
   const passesEnd = await passesThrough(reader, { key, archived }, end).catch(nullIf('corrupt'));
   if (passesEnd === true) return 'one';
   return 'two';
@@ -59,6 +63,15 @@ export async function pastsOf(
 /** Whether the node has gone on since an earlier recovery, which did without the archive. */
 export function hasGoneOn({ logs }: Survived, { states, end }: ConsistentState): boolean {
   return end.index > (logs[states[0].group]?.index ?? Infinity);
+}
+
+/**
+ * Whether the archive's past may have dropped or replaced a group without the node's later entries.
+ * The archive lacks the end of such a log, as after an erasure, and has no part of the node's run.
+ */
+function mayHaveEndedBefore(archived: Archived, { run }: LogPoint): boolean {
+  if (archived.endedMs === null || archived.ending === 'whole') return false;
+  return !ancestryInArchive(archived).some(([id]) => id === run?.[0]);
 }
 
 async function passesThrough(reader: Reader, log: ArchivedLog, state: LogPoint): Promise<boolean> {
