@@ -102,8 +102,10 @@ export class Archive {
     const child = line[at - 1]?.manifest;
     if (child?.fork !== undefined) {
       if (clockMs < Infinity) this.#checkServing(branch, child, clockMs);
-      markGaps(reader.manifest, child.fork, clockMs);
+      markAdded(reader.manifest, child.fork);
     }
+    for (const { manifest } of line.slice(0, at))
+      if (manifest?.fork !== undefined) markCuts(reader.manifest, manifest.fork, clockMs);
     if (clockMs === Infinity && index === Infinity) await borrowMissingBases(reader, this.branches);
     return reader;
   }
@@ -162,14 +164,17 @@ function namedIn(line: readonly Branch[], { moment = LATEST, name }: Wanted): nu
   return Math.max(0, line.findIndex(hasState));
 }
 
-/** Notes in a parent's manifest which databases have gone on without it. */
-function markGaps(manifest: Manifest, { cut, added }: Fork, clockMs: number): void {
-  const { databases, timeMs } = manifest;
+/** Notes in a predecessor's manifest which databases have gone on without it. */
+function markCuts({ databases }: Manifest, { cut }: Fork, clockMs: number): void {
   for (const [key, sinceMs] of Object.entries(cut)) {
     const archived = databases[key];
     if (archived !== undefined && clockMs >= sinceMs)
       databases[key] = { ...archived, ending: 'lost' };
   }
+}
+
+/** Notes in a parent's manifest which names were in use without it. */
+function markAdded({ databases, timeMs }: Manifest, { added }: Fork): void {
   for (const [at, name] of added.entries()) {
     const key = `added-${at}`;
     const times = { sinceMs: timeMs, namedMs: timeMs, endedMs: null };

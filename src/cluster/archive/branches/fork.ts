@@ -25,6 +25,7 @@ import {
   type Closings,
   type Fork,
   isExpired,
+  lineOf,
   mergedClosings,
   oldestFirst,
   openIn,
@@ -64,9 +65,10 @@ export async function planFork(forking: ForkingCluster): Promise<ForkPlan> {
   const start = must(startIn(notes), () => 'A cluster that begins a branch has no start');
   const reason = reasonOf(all, forking);
   const taken = reason === 'divergence' ? null : takenBy(all, notes);
-  const parent = parentOf(forking, taken);
+  const passed = passedBranches(forking, taken);
+  const [parent = null] = passed;
   const inherited = await ancestriesOf(forking, reason);
-  const gaps = await gapsIn(parent, { ...forking, inherited }, reason);
+  const gaps = await gapsIn(passed, { ...forking, inherited }, reason);
   const sinceMs = Math.min(Number(notes.forked ?? Infinity), start.sinceMs);
   const fork = { parent: parent?.id ?? null, reason, sinceMs, ...gaps };
   const states = new KnownStates(inherited.values());
@@ -75,11 +77,14 @@ export async function planFork(forking: ForkingCluster): Promise<ForkPlan> {
   return { fork, closed: { ...mergedClosings(all, id), ...own }, start, inherited, noticed };
 }
 
-/** Returns the branch that has served last: the cluster's own, or a later one that it has taken. */
-function parentOf(
+/**
+ * Returns the branch that has served last: the cluster's own, or a later one that it has taken. Its
+ * predecessors follow, except those that had ended before the cluster's own branch began.
+ */
+function passedBranches(
   { all, noted, notes, cluster }: ForkingCluster,
   taken: Taken | null,
-): Branch | null {
+): Branch[] {
   const lastOf = (writer: ClusterId | undefined): Branch | undefined => {
     const written = oldestFirst(all.filter((one) => writerOf(one) === writer));
     return written.find(({ id }) => id === noted) ?? written.at(-1);
@@ -87,7 +92,10 @@ function parentOf(
   const writers = [cluster, notes.writer, ...predecessorsIn(notes).toReversed()];
   const own = writers.map(lastOf).find((branch) => branch !== undefined);
   const candidates = [own, taken?.branch].filter((branch) => branch !== undefined);
-  return oldestFirst(candidates).at(-1) ?? null;
+  const parent = oldestFirst(candidates).at(-1);
+  if (parent === undefined) return [];
+  const ended = own === undefined ? [] : lineOf(all, own).slice(1);
+  return lineOf(all, parent).filter((branch) => branch === parent || !ended.includes(branch));
 }
 
 /** A group that does not answer is left out, or has the state that this node has saved. */

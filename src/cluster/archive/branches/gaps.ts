@@ -1,4 +1,4 @@
-/** Finds what a cluster has served before its fork, and the parent lacks. */
+/** Finds what a cluster has served before its fork, and the earlier branches lack. */
 
 import { must } from '../../../base/pure/assert.ts';
 import type { ClusterId, GroupId } from '../../../base/pure/ids.ts';
@@ -29,14 +29,24 @@ export interface Heir {
 
 type Gaps = Pick<Fork, 'cut' | 'added'>;
 
-/** A restored cluster has served nothing before. @throws {QuorliteError} if the store fails */
+/**
+ * `passed` has the parent, and then its predecessors beside which the cluster may have served. A
+ * restored cluster has served nothing before. @throws {QuorliteError} if the store fails
+ */
 export async function gapsIn(
-  parent: Branch | null,
+  passed: readonly Branch[],
   heir: Heir,
   reason: Fork['reason'],
 ): Promise<Gaps> {
-  if (parent === null || !isReadable(parent) || reason === 'restore') return { cut: {}, added: [] };
-  return await (reason === 'recovery' ? gapsOfRecovery : gapsOfDivergence)(parent, heir);
+  let gaps: Gaps = { cut: {}, added: [] };
+  if (reason === 'restore') return gaps;
+  const gapsOf = reason === 'recovery' ? gapsOfRecovery : gapsOfDivergence;
+  for (const branch of passed.filter(isReadable)) {
+    const { cut, added } = await gapsOf(branch, heir);
+    // Branches of one cluster have the same keys, and the earlier one has the earlier cut.
+    gaps = { cut: { ...gaps.cut, ...cut }, added: branch === passed[0] ? added : gaps.added };
+  }
+  return gaps;
 }
 
 /** A cluster that was set back has a gap also if it has served an earlier state. */
@@ -47,10 +57,8 @@ async function gapsOfDivergence({ manifest }: ReadableBranch, heir: Heir): Promi
   for (const { group, key, archived } of openLogsIn(manifest, heir)) {
     const own = await ancestryIn(heir, group);
     const last = ancestryInArchive(archived);
-    const differs =
-      own === null
-        ? recordOf(heir, group) !== undefined
-        : !contains(last, own) || !contains(own, last);
+    // A cluster without the group may have served another one under its name.
+    const differs = own === null || !contains(last, own) || !contains(own, last);
     if (isEarlier || differs) cut[key] = manifest.timeMs;
   }
   return { cut, added: namesAddedTo(manifest, [...heir.parts.agent.catalog.databases.values()]) };

@@ -11,7 +11,7 @@ export interface Fork {
   readonly parent: BranchId | null;
   readonly reason: 'restore' | 'recovery' | 'divergence';
   readonly sinceMs: number;
-  /** Since when the cluster may have served other states than the parent has, by their keys. */
+  /** Since when the cluster may have served other states than its predecessors have, by key. */
   readonly cut: Readonly<Record<string, number>>;
   /** The names that the cluster had, and the parent had dropped or never heard of. */
   readonly added: readonly string[];
