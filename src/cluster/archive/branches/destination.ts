@@ -29,6 +29,7 @@ import {
 import {
   type BranchId,
   type Closing,
+  isExpired,
   oldestFirst,
   openIn,
   ROOT,
@@ -98,7 +99,8 @@ export async function findDestination(
   if (successor !== null && !(await options.outlives(successor))) throw foreign(successor.by);
   const choice = chooseBranch(all, claimant);
   if (choice.kind === 'foreign') throw refusalOf(all);
-  if (id === noted && copy !== null && found?.old === null)
+  const isDeleted = isExpired(all, { id, newest: 0, manifest: null });
+  if (id === noted && copy !== null && found?.old === null && !isDeleted)
     onLoss(`the object ${copy.name} is missing`);
   if (choice.kind === 'new') return await beginBranch(parts, options, { reading, claim, claimant });
   if (choice.id !== id) return await findDestination(parts, options, choice.id);

@@ -5,7 +5,7 @@ import { hasCode } from '../../../base/pure/errors.ts';
 import type { Random } from '../../../base/pure/prng.ts';
 import { nullIf } from '../../../base/system/failures.ts';
 import { listRanges, nameOfRange } from '../blobs/range-objects.ts';
-import { type Access, EncryptedStore, numbered, numberOf } from '../encrypted-store.ts';
+import { type Access, EncryptedStore, NoArchive, numbered, numberOf } from '../encrypted-store.ts';
 import { ARCHIVE_FORMAT, isOfSameArchive, nextKeys, openKeys, withFormat } from '../keys.ts';
 import { Outdated } from '../outdated.ts';
 import { OwnObjects } from '../own-objects.ts';
@@ -54,10 +54,23 @@ export async function changeKeyOf(archive: WholeArchive, branch: Branch): Promis
  * Deletes a settled branch, as long as it does not grow. Objects that its keys do not open stay,
  * and so do the keys of the root, which keep release 0.8 from beginning an archive there.
  */
-export async function removeBranch(archive: WholeArchive, { id, newest }: Branch): Promise<void> {
-  const opening = EncryptedStore.open(accessToBranch(archive, id));
-  const store = await opening.catch(nullIf(mayBeDamagedKeys, 'configuration'));
-  if (store === null) return;
+export async function removeBranch(archive: WholeArchive, branch: Branch): Promise<void> {
+  const { id, reader } = branch;
+  if (!(reader instanceof NoArchive)) {
+    const opening = EncryptedStore.open(accessToBranch(archive, id));
+    const store = await opening.catch(nullIf(mayBeDamagedKeys, 'configuration'));
+    if (store === null) return;
+    await removeContent(archive, store, branch);
+    if (id !== ROOT) await removeKeys(archive, store, Infinity);
+  }
+  if (id !== ROOT) await new EncryptedStore(archive.store, null).remove(signOf(id));
+}
+
+async function removeContent(
+  archive: WholeArchive,
+  store: EncryptedStore,
+  { newest }: Branch,
+): Promise<void> {
   const own = new OwnObjects(store);
   const next = numbered('log', newest + 1);
   const remove = async (name: string): Promise<void> => {
@@ -70,9 +83,6 @@ export async function removeBranch(archive: WholeArchive, { id, newest }: Branch
   for (const folder of ['base', 'probe', 'log', 'index'])
     for (const name of await namesIn(store, folder))
       if (folder === 'probe' || (await own.has(name)) === true) await remove(name);
-  if (id === ROOT) return;
-  await removeKeys(archive, store, Infinity);
-  await new EncryptedStore(archive.store, null).remove(signOf(id));
 }
 
 async function namesIn(store: EncryptedStore, folder: string): Promise<string[]> {

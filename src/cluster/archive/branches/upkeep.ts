@@ -33,6 +33,7 @@ import {
   type Closing,
   type Closings,
   closingOf,
+  isExpired,
   isSettled,
   mergedClosings,
   ROOT,
@@ -206,7 +207,8 @@ export class BranchUpkeep {
     // The branches may be those of another archive.
     await archive.prove();
     const isHandled = this.#handled?.others === this.#others;
-    const others = all.filter((one) => one.id !== id && isBegun(one));
+    // An interrupted deletion may have left a branch without its log.
+    const others = all.filter((one) => one.id !== id && (isBegun(one) || isExpired(all, one)));
     if (!isDeepStrictEqual(others.map(versionOf), this.#others.map(versionOf)))
       this.#others = others;
     else if (isHandled) await this.#tidyUp();
@@ -246,13 +248,14 @@ export class BranchUpkeep {
       if (closing === null || this.isClosed || this.#removed.has(branch.id)) continue;
       // A writer that still runs may be about to open its branch again.
       if (nowMs <= closing.atMs + waitMs) continue;
+      // Also if the branch is due, because the old key may be gone before its deletion has ended.
+      if (toRekey.includes(branch)) await changeKeyOf(archive, branch);
       const isDue = closing.settledMs !== null && isOld(closing.settledMs);
       if (closing.isExpired === true) {
         await removeBranch(archive, branch);
         this.#removed.add(branch.id);
       } else if (isDue && !all.some(mayBorrow))
         this.#expired = { ...this.#expired, [branch.id]: { ...closing, isExpired: true } };
-      else if (toRekey.includes(branch)) await changeKeyOf(archive, branch);
     }
   }
 }
