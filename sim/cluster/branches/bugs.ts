@@ -94,6 +94,22 @@ export const BRANCH_BUGS: Readonly<Record<string, Bug>> = {
     story: 'branches/prefer-old-node',
     edits: [[`${FOLDER}/gaps.ts`, 'isUnknown && (await hasNamesakeGoneOn(log))', 'false']],
   },
+  "branches: a recovered node's own past leaves a gap only in the last successor's branch": {
+    story: 'branches/between-successors',
+    edits: [[`${FOLDER}/archive.ts`, 'line.slice(0, at)', 'line.slice(0, at).slice(-1)']],
+  },
+  'branches: a time gives a database that a set-back cluster never had': {
+    story: 'branches/undone-swap',
+    edits: [[`${FOLDER}/gaps.ts`, 'isEarlier || differs', 'isEarlier || (own && differs)']],
+  },
+  "branches: an erasure of another past takes a survivor's later writes": {
+    story: 'branches/undone-erasure',
+    edits: [['node/recovery/pasts.ts', 'isInUse && mayHaveEndedBefore(archived, end)', 'false']],
+  },
+  'branches: a deletion that was interrupted after the log is never finished': {
+    story: 'branches/deleted-log',
+    edits: [[`${FOLDER}/upkeep.ts`, ' || isExpired(all, one)', '']],
+  },
   'branches: a time gives the last state before a drop of another past': {
     story: 'branches/undone-drop',
     edits: [

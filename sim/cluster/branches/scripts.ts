@@ -73,6 +73,41 @@ export async function preferTheNode(scene: BranchScene, rival: 'own' | 'restored
   await expectServing(scene);
 }
 
+/**
+ * An old node serves unseen between two of its successors, and is recovered with the data of the
+ * last one. The earlier successor's branch must not answer for the time in between.
+ */
+export async function serveBetweenSuccessors(scene: BranchScene): Promise<void> {
+  await archive(scene, ALL);
+  const image = scene.production.takeImage();
+  await loseAndRestore(scene);
+  await archive(scene, ALL);
+  scene.storage.fault = 'down';
+  await setBack(scene, image);
+  await scene.write(ALL);
+  scene.production.crash('power');
+  scene.storage.fault = null;
+  await startDrill(scene);
+  await scene.world.sleep(UPLOADED_MS);
+  scene.endSide();
+  await recover(scene, 'nothing', 'archive');
+  await expectServing(scene);
+}
+
+/** An old node is recovered after its branch was deleted, which is no loss of objects. */
+export async function recoverAfterDeletion(scene: BranchScene): Promise<void> {
+  await archive(scene, ['main']);
+  await loseAndRestore(scene);
+  await archive(scene, ['main']);
+  const image = scene.production.takeImage();
+  await loseAndRestore(scene);
+  await archive(scene, ['main']);
+  await scene.expire();
+  takeDisksOf(scene, image);
+  await recover(scene, 'nothing', 'archive');
+  await expectServing(scene);
+}
+
 /** A set-back cluster takes one write to each database. A follower may not know of its commit. */
 export async function recoverAfterOneWrite(scene: BranchScene): Promise<void> {
   await archive(scene, ALL);
@@ -98,6 +133,34 @@ export async function outliveTheDrop(scene: BranchScene): Promise<void> {
   await setBack(scene, image);
   await scene.write(['stock', 'main']);
   await scene.write(['stock']);
+  await expectServing(scene);
+}
+
+/** The same, but the archive lacks the end of the erased log. A recovery must keep the writes. */
+export async function outliveTheErasure(scene: BranchScene): Promise<void> {
+  await archive(scene, ['stock']);
+  const image = scene.production.takeImage();
+  await scene.drop('stock', true);
+  await archive(scene, []);
+  scene.storage.fault = 'down';
+  await setBack(scene, image);
+  await scene.write(['stock']);
+  scene.production.crash('power');
+  scene.storage.fault = null;
+  await recover(scene, 'nothing', scene.draw.pick(['node', 'archive'] as const));
+  await expectServing(scene);
+}
+
+/** A set-back cluster writes a database whose name the archive has given to a fork. */
+export async function outliveTheSwap(scene: BranchScene): Promise<void> {
+  await archive(scene, ['stock']);
+  const image = scene.production.takeImage();
+  await scene.replaceByFork('stock');
+  await archive(scene, []);
+  scene.storage.fault = 'down';
+  await setBack(scene, image);
+  await scene.write(['stock']);
+  if (!(await scene.settle())) await recover(scene, 'nothing', 'node');
   await expectServing(scene);
 }
 
@@ -330,19 +393,28 @@ export async function writeOneInDrill(scene: BranchScene): Promise<void> {
     scene.world.violate('reports', `a drill has written ${names.join()}`);
 }
 
-/** The storage fails during the deletion of a branch, which no reader may take for damage. */
-export async function interruptDeletion(scene: BranchScene): Promise<void> {
+/**
+ * The storage fails during the deletion of a branch, once `folder` is empty. No reader may take that
+ * for damage, and the next writer must delete the rest.
+ */
+export async function interruptDeletion(
+  scene: BranchScene,
+  folder: 'base' | 'log' | 'keys',
+): Promise<void> {
   const { storage, world } = scene;
   await archive(scene, ALL);
   await loseAndRestore(scene);
   await archive(scene, ALL);
-  const bases = new Set(storage.paths.values().filter((path) => path.includes('base/')));
+  const prefix = `branch/${scene.production.branch}/${folder}/`;
   await loseAndRestore(scene);
   await archive(scene, []);
   const endMs = world.now + 2 * Number(world.plan.retentionMs);
-  while (bases.isSubsetOf(storage.paths) && world.now < endMs) await world.sleep(20);
-  storage.fault = 'down';
-  if (!bases.isSubsetOf(storage.paths)) world.count('branches: deletions interrupted');
+  storage.onRemoved = () => {
+    if (!storage.paths.values().some((path) => path.startsWith(prefix))) storage.fault = 'down';
+  };
+  while (storage.fault === null && world.now < endMs) await world.sleep(100);
+  storage.onRemoved = () => {};
+  if (storage.fault === 'down') world.count('branches: deletions interrupted');
   await scene.survey();
   await scene.restart();
   await expectServing(scene);

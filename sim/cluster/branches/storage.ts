@@ -30,6 +30,8 @@ export class Storage {
   fault: StorageFault | null = null;
   /** The keys that a command or a process gets now. Empty for an archive without encryption. */
   keys: readonly string[];
+  /** Hears of each object that a node has deleted. */
+  onRemoved: () => void = () => {};
   readonly #world: World;
   readonly #bucket: Bucket;
   readonly #draw: Draw;
@@ -107,7 +109,7 @@ export class Storage {
       place: store.place,
       has: (path) => ask(() => store.has(path)),
       get: (path, range) => ask(() => store.get(path, range)),
-      remove: (path) => ask(() => store.remove(path)),
+      remove: (path) => ask(() => store.remove(path).then(() => this.onRemoved())),
       put: (path, content) => upload(path, content.bytes, () => store.put(path, content)),
       create: (path, bytes) => upload(path, bytes.length, () => store.create(path, bytes)),
       async *list(folder, after, onSize) {
