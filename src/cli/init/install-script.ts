@@ -61,7 +61,7 @@ folder /var/cache/${SERVICE} "$user" 755`,
     files.includes('quorlite') &&
       `if ! is_this_machine || ! is_recent; then\n${PUT_EXECUTABLE.replaceAll(/^/gm, '  ')}\nfi`,
     `is_recent ||
-  fail 'install quorlite ${RELEASE} or later for all users first, or give init --executable'`,
+  fail 'install the package of quorlite ${RELEASE} or later on this machine, and repeat this'`,
     files.includes('node.env') &&
       `if ! is_this_machine; then\n${MERGE_VARIABLES.replaceAll(/^/gm, '  ')}\nfi`,
     `install -d -m 755 "$etc"
@@ -100,7 +100,8 @@ export function updateScript(
     ? `when all nodes are up, run \`systemctl restart ${SERVICE}\``
     : 'it needs no restart';
   return `${scriptHead(record, machine)}
-is_this_machine || fail 'this folder is for another machine or cluster'
+is_this_machine ||
+  fail 'this machine does not have that node. On a new one, first install the folder that adds it'
 for subject in ${steps.map(({ subject }) => subject).join(' ')}; do
   last=$(cat "$etc/updates/$subject" 2> /dev/null || echo 0)
   [ "$last" -le ${number} ] ||
