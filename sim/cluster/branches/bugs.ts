@@ -104,7 +104,7 @@ export const BRANCH_BUGS: Readonly<Record<string, Bug>> = {
   },
   "branches: an erasure of another past takes a survivor's later writes": {
     story: 'branches/undone-erasure',
-    edits: [['node/recovery/pasts.ts', 'isInUse && mayHaveEndedBefore(archived, end)', 'false']],
+    edits: [['node/recovery/pasts.ts', "missedEnd && archived.ending !== 'whole'", 'false']],
   },
   'branches: a deletion that was interrupted after the log is never finished': {
     story: 'branches/deleted-log',

@@ -201,7 +201,9 @@ async function restored(scene: BranchScene, wish: RestoreWish): Promise<Site> {
     ids.every((id, place) => states.get(name)?.[place] === id) &&
     (states.get(name)?.length ?? 0) <= (at === undefined ? Infinity : ids.length);
   const isRestored = (one: Reading): boolean => [...statesOf(one)].every(isSame);
-  if (!isRestored(reading) && (at !== undefined || !laterEnds.some(isRestored))) {
+  const written = [...states].flatMap(([name, ids]) => (ids.length > 0 ? name : []));
+  const wholeEnds = laterEnds.filter((one) => written.every((name) => statesOf(one).has(name)));
+  if (!isRestored(reading) && (at !== undefined || !wholeEnds.some(isRestored))) {
     const expected = textOf(statesOf(reading));
     world.violate('restored', `a restore gives ${textOf(states)}, and not ${expected}`);
   }

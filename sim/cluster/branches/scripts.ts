@@ -151,6 +151,21 @@ export async function outliveTheErasure(scene: BranchScene): Promise<void> {
   await expectServing(scene);
 }
 
+/** The pasts are exchanged: the set-back cluster erases what the original has gone on writing. */
+export async function eraseAfterSetBack(scene: BranchScene): Promise<void> {
+  await archive(scene, ['stock']);
+  const earlier = scene.production.takeImage();
+  scene.storage.fault = 'down';
+  await scene.write(['stock']);
+  const later = scene.production.takeImage();
+  await setBack(scene, earlier);
+  await scene.drop('stock', true);
+  await archive(scene, []);
+  takeDisksOf(scene, later);
+  await recover(scene, 'nothing', scene.draw.pick(['node', 'archive'] as const));
+  await expectServing(scene);
+}
+
 /** A set-back cluster writes a database whose name the archive has given to a fork. */
 export async function outliveTheSwap(scene: BranchScene): Promise<void> {
   await archive(scene, ['stock']);

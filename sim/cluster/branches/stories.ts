@@ -7,6 +7,7 @@ import { tellAtRandom } from './random.ts';
 import { BranchScene } from './scene.ts';
 import {
   changeKeyAtFork,
+  eraseAfterSetBack,
   eraseTheProof,
   finishTheCopy,
   forkAfterDeletion,
@@ -67,6 +68,7 @@ export const BRANCH_STORIES: readonly Story[] = [
   storyOf('one-write', { size: 3, tell: recoverAfterOneWrite }),
   storyOf('undone-drop', { size: 1, tell: outliveTheDrop }),
   storyOf('undone-erasure', { size: 1, tell: outliveTheErasure }),
+  storyOf('set-back-erasure', { size: 1, tell: eraseAfterSetBack }),
   storyOf('undone-swap', { size: 1, tell: outliveTheSwap }),
   storyOf('no-room', { size: 1, tell: restoreWithoutRoom }),
   storyOf('lost-at-once', { size: 1, tell: loseAtOnce }),

@@ -65,7 +65,9 @@ export class QuestionJudge {
       .filter(({ lineage }) => groupOf(lineage) === Math.abs(choice.archivedLineage))
       .toSorted((one, other) => groupOf(one.key) - groupOf(other.key));
     const last = groups.at(-1);
-    if (last !== undefined && this.#hasPassed(last))
+    // The end of a dropped log is a state too, and the archive may lack it.
+    const isComplete = last?.endedMs === null || last?.ending === 'whole';
+    if (last !== undefined && isComplete && this.#hasPassed(last))
       return 'the node has passed the last state of the archive';
     const own = stateIn(plan.own.find(({ lineage }) => lineage === choice.lineage));
     const shared = groups.find(({ key }) => groupOf(key) === own?.states[0].group);

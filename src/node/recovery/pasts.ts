@@ -30,11 +30,12 @@ export type Pasts = 'one' | 'two';
  */
 export async function pastsOf(
   reader: Reader,
-  { survived, hasState }: ComparedNode,
+  node: ComparedNode,
   { own, offered }: { readonly own: ConsistentState; readonly offered: GroupId },
 ): Promise<Pasts> {
+  const { survived, hasState } = node;
   const { end } = own;
-  const [{ group }] = own.states;
+  const [{ group }, ...files] = own.states;
   // An earlier recovery has made the group, without what the archive has.
   if (group > survived.newestId) return 'two';
   const { databases } = reader.manifest;
@@ -42,6 +43,10 @@ export async function pastsOf(
   const archived = databases[key];
   const archivedEnd = lastPointOf(archived);
   const last = databases[keyOf(survived.cluster, offered)];
+  const isInUse = (survived.logs[group]?.name ?? null) !== null;
+  const missedEnd = isInUse && archived !== undefined && archived.endedMs !== null;
+  for (const file of missedEnd ? files : [])
+    if (await hasOtherCommits(reader, node, file.group)) return 'two';
   // A recovery of another node may have continued the state in a new group.
   if (last !== undefined && listsRun(last, end)) return 'one';
   if (archived === undefined || archivedEnd === undefined) {
@@ -51,10 +56,8 @@ export async function pastsOf(
     return isProven ? 'one' : 'two';
   }
   if (archivedEnd.digest === end.digest) return 'one';
-  if (hasState(group, archivedEnd)) {
-    const isInUse = (survived.logs[group]?.name ?? null) !== null;
-    return isInUse && mayHaveEndedBefore(archived, end) ? 'two' : 'one';
-  }
+  // If the archive lacks the end of that log, its past may have ended without the node's entries.
+  if (hasState(group, archivedEnd)) return missedEnd && archived.ending !== 'whole' ? 'two' : 'one';
   const passesEnd = await passesThrough(reader, { key, archived }, end).catch(nullIf('corrupt'));
   if (passesEnd === true) return 'one';
   return 'two';
@@ -65,13 +68,23 @@ export function hasGoneOn({ logs }: Survived, { states, end }: ConsistentState):
   return end.index > (logs[states[0].group]?.index ?? Infinity);
 }
 
-/**
- * Whether the archive's past may have dropped or replaced a group without the node's later entries.
- * The archive lacks the end of such a log, as after an erasure, and has no part of the node's run.
- */
-function mayHaveEndedBefore(archived: Archived, { run }: LogPoint): boolean {
-  if (archived.endedMs === null || archived.ending === 'whole') return false;
-  return !ancestryInArchive(archived).some(([id]) => id === run?.[0]);
+/** A SQLite file of a volume takes commits that leave the metadata as it is. */
+async function hasOtherCommits(
+  reader: Reader,
+  { survived, hasState }: ComparedNode,
+  group: GroupId,
+): Promise<boolean> {
+  const own = survived.logs[group];
+  const key = keyOf(survived.cluster, group);
+  const archived = reader.manifest.databases[key];
+  const archivedEnd = lastPointOf(archived);
+  if (own?.digest === undefined || archived === undefined || archivedEnd === undefined)
+    return false;
+  if (own.index > archivedEnd.index)
+    return archived.ending !== 'whole' || !hasState(group, archivedEnd);
+  const reading = digestInArchive(reader, { key, archived }, own.index);
+  const digest = await reading.catch(nullIf('corrupt'));
+  return digest !== null && digest !== own.digest;
 }
 
 async function passesThrough(reader: Reader, log: ArchivedLog, state: LogPoint): Promise<boolean> {
