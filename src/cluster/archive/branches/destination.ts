@@ -30,6 +30,7 @@ import {
   type BranchId,
   type Closing,
   isExpired,
+  mergedClosings,
   oldestFirst,
   openIn,
   ROOT,
@@ -165,7 +166,8 @@ async function beginBranch(
   }
   // A deposed writer must choose the same id, so that only one of the two can begin the branch.
   const { next } = claim.notes;
-  const isFree = next !== undefined && !all.some((one) => one.id === next);
+  const usedIds = [...all.map((one) => one.id), ...Object.keys(mergedClosings(all, null))];
+  const isFree = next !== undefined && !usedIds.includes(next);
   const id = isFree ? next : drawBranchId(parts.random);
   const needsStart = (reason === 'divergence' && !isFree) || claim.notes.since === undefined;
   if (needsStart) await parts.table.change(notedStart(parts.clock.calendar()), STEP_MS);

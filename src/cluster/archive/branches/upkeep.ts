@@ -248,13 +248,15 @@ export class BranchUpkeep {
       if (closing === null || this.isClosed || this.#removed.has(branch.id)) continue;
       // A writer that still runs may be about to open its branch again.
       if (nowMs <= closing.atMs + waitMs) continue;
-      // Also if the branch is due, because the old key may be gone before its deletion has ended.
-      if (toRekey.includes(branch)) await changeKeyOf(archive, branch);
-      const isDue = closing.settledMs !== null && isOld(closing.settledMs);
       if (closing.isExpired === true) {
         await removeBranch(archive, branch);
         this.#removed.add(branch.id);
-      } else if (isDue && !all.some(mayBorrow))
+        continue;
+      }
+      // Also if the branch is due, because the old key may be gone before its deletion has ended.
+      if (toRekey.includes(branch)) await changeKeyOf(archive, branch);
+      const isDue = closing.settledMs !== null && isOld(closing.settledMs);
+      if (isDue && !all.some(mayBorrow))
         this.#expired = { ...this.#expired, [branch.id]: { ...closing, isExpired: true } };
     }
   }
