@@ -110,6 +110,10 @@ export const BRANCH_BUGS: Readonly<Record<string, Bug>> = {
     story: 'branches/deleted-log',
     edits: [[`${FOLDER}/upkeep.ts`, ' || isExpired(all, one)', '']],
   },
+  'branches: an earlier state of a restored volume has no SQLite files': {
+    story: 'branches/lagging-file',
+    edits: [['volume/past/from-archive.ts', 'lacksLoad ? null', 'lack !== null ? null']],
+  },
   'branches: a time gives the last state before a drop of another past': {
     story: 'branches/undone-drop',
     edits: [

@@ -180,6 +180,6 @@ class KeptMoment {
   async #find(files: readonly MetadataFile[], signal: AbortSignal): Promise<FileStates> {
     const { metadata, filesFor, moment } = this.#past;
     const past = filesFor({ ...this.#parts, signal });
-    return (await findFiles(metadata, past, { moment, files, takesLoads: true })).files;
+    return (await findFiles(metadata, past, { moment, files, loadedBy: moment })).files;
   }
 }

@@ -96,6 +96,7 @@ async function search(
   let lack: QuorliteError | null = null;
   let asked: Choice | null = null;
   let isDamaged = false;
+  let lacksLoad = false;
   const onDamage = (): void => {
     isDamaged = true;
   };
@@ -122,12 +123,16 @@ async function search(
       const metadata: VolumeMoment<Keyed>['metadata'] = { ...rebuilt, group: choice.archived };
       const past = filesBeside(source, metadata.group, onDamage);
       try {
-        const found = await findMoment(metadata, past, { moment, only, takesLoads: lack === null });
+        // An earlier state of the metadata goes only with the loads that had been made by then.
+        const reached = lack === null ? moment : { ...moment, clockMs: metadata.point.clockMs };
+        const loadedBy = lacksLoad ? null : reached;
+        const found = await findMoment(metadata, past, { moment, only, loadedBy });
         const reason = lack?.message ?? found.lack ?? choice.warning;
         return { ...found, isDamaged: isDamaged && reason !== null, lack: reason };
       } catch (error) {
         if (!isNotKept(error)) throw error;
         lack ??= error;
+        lacksLoad ||= error instanceof MissingState && error.isOfLoad;
         const failed: Choice = { ...choice, moment: { ...LATEST, index: metadata.point.index } };
         choice = error instanceof MissingState ? await stepBack(source, failed, error) : null;
       }

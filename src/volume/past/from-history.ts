@@ -81,7 +81,7 @@ export async function momentFromHistory(
   using stack = new CleanupStack();
   const pin = stack.use(blobs.pins.pin());
   const { metadata, moment, filesFor } = await metadataFromHistory(parts, target, purpose);
-  const goal = { moment, only, omitsDamaged: purpose.kind === 'copy', takesLoads: true };
+  const goal = { moment, only, omitsDamaged: purpose.kind === 'copy', loadedBy: moment };
   const found = stack.use(await findMoment(metadata, filesFor(parts), goal));
   await pin.keepOnly(blobsIn(metadata.pages, only), new Pace(parts.clock, parts.signal ?? null));
   // The reader of a file reports what is missing. A silent node would delay each further blob.

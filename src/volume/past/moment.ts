@@ -72,8 +72,11 @@ export interface VolumeMoment<G> extends Disposable {
 export interface MomentGoal {
   readonly moment: MetadataMoment;
   readonly only: VolumePath;
-  /** Whether an operator's loads count although the metadata has no position in them yet. */
-  readonly takesLoads: boolean;
+  /**
+   * Up to when an operator's loads count although the metadata has no position in them yet. With
+   * null, none does.
+   */
+  readonly loadedBy: Moment | null;
   /** Whether the moment leaves out a SQLite file whose history is damaged, instead of failing. */
   readonly omitsDamaged?: boolean;
 }
@@ -185,13 +188,13 @@ export function checkCertain({ included }: Cut<ScannedFile>, metadataIndex: Inde
 async function scanFiles<G extends PastGroup>(
   metadata: VolumeMoment<G>['metadata'],
   past: PastFiles<G>,
-  { moment, files, takesLoads, omitsDamaged }: FilesGoal,
+  { moment, files, loadedBy, omitsDamaged }: FilesGoal,
 ): Promise<PastFile<G>[]> {
   const groups = Map.groupBy(past.groups, ({ settings }) => settings.volume);
   const bounds = { metadataIndex: metadata.point.index, moment };
   // The other files' commits only help to put those of several wanted files in order.
   const scansAll = files.filter(({ isWanted }) => isWanted).length > 1;
-  const isLoaded = (group: G): boolean => takesLoads && wasLoaded(group, metadata.group, moment);
+  const isLoaded = (group: G): boolean => loadedBy !== null && wasLoaded(group, metadata.group, loadedBy);
   const scanned: PastFile<G>[] = [];
   for (const file of files) {
     const { token, position } = file;
