@@ -1,11 +1,11 @@
-/** Scripts in which one database of a volume reaches the archive later than the others. */
+/** Scripts in which a cluster is lost while its archive lacks one particular change. */
 
 import { must } from '../../../src/base/pure/assert.ts';
 import { Backlogs } from '../../../src/cluster/archive/backlogs.ts';
 import { groupOf } from '../../../src/cluster/archive/manifest.ts';
 import { intercept } from '../intercept.ts';
 import { VOLUME } from './contents.ts';
-import { loseAndRestore, UPLOADED_MS } from './mishaps.ts';
+import { loseAndRestore, recover, UPLOADED_MS } from './mishaps.ts';
 import type { BranchScene } from './scene.ts';
 
 /**
@@ -31,5 +31,18 @@ export async function lagAfterRestore(scene: BranchScene): Promise<void> {
     scene.production.crash('power');
   }
   await loseAndRestore(scene);
+  await scene.settle();
+}
+
+/** A survivor has erased a database that the archive still has. Its recovery has no loss. */
+export async function lagAfterErasure(scene: BranchScene): Promise<void> {
+  await scene.write(['stock']);
+  await scene.settle();
+  scene.storage.fault = 'down';
+  await scene.drop('stock', true);
+  await scene.write(['main']);
+  scene.production.crash('power');
+  scene.storage.fault = null;
+  await recover(scene, 'nothing', 'nothing');
   await scene.settle();
 }

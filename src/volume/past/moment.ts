@@ -194,7 +194,8 @@ async function scanFiles<G extends PastGroup>(
   const bounds = { metadataIndex: metadata.point.index, moment };
   // The other files' commits only help to put those of several wanted files in order.
   const scansAll = files.filter(({ isWanted }) => isWanted).length > 1;
-  const isLoaded = (group: G): boolean => loadedBy !== null && wasLoaded(group, metadata.group, loadedBy);
+  const isLoaded = (group: G): boolean =>
+    loadedBy !== null && wasLoaded(group, metadata.group, loadedBy);
   const scanned: PastFile<G>[] = [];
   for (const file of files) {
     const { token, position } = file;

@@ -5,6 +5,7 @@ import type { ClusterId, GroupId } from '../../../base/pure/ids.ts';
 import { isExternal, nullIf } from '../../../base/system/failures.ts';
 import { type Ancestry, ancestryOf } from '../../../database/state/runs.ts';
 import { type Start, startIn } from '../../catalog/archive-notes.ts';
+import { ALL_ENDS, endsIn } from '../../catalog/log-ends.ts';
 import type { DatabaseRecord } from '../../catalog/records.ts';
 import { survivedIn } from '../../catalog/survived.ts';
 import type { Parts } from '../../control/parts.ts';
@@ -71,7 +72,9 @@ export async function planFork(forking: ForkingCluster): Promise<ForkPlan> {
   const gaps = await gapsIn(passed, { ...forking, inherited }, reason);
   const sinceMs = Math.min(Number(notes.forked ?? Infinity), start.sinceMs);
   const fork = { parent: parent?.id ?? null, reason, sinceMs, ...gaps };
-  const states = new KnownStates(inherited.values());
+  // Of an erased database, only the end of its log shows what the cluster has had.
+  const ends = endsIn(await forking.parts.table.select(ALL_ENDS)).values();
+  const states = new KnownStates([...inherited.values(), ...ends.map(ancestryOf)]);
   const own = reason === 'divergence' ? {} : await closingsBy(forking, taken, states);
   const noticed = all.filter((one) => (one === parent || one.id in own) && !isExpired(all, one));
   return { fork, closed: { ...mergedClosings(all, id), ...own }, start, inherited, noticed };
