@@ -14,7 +14,8 @@ function droppedAt(index, ending) {
 
 /** Both sides have the same metadata of a volume. The archive has its file up to the index 20. */
 function pastsOfVolume({ file, ending, hasArchivedEnd }) {
-  const databases = { 'c-2': droppedAt(10, 'lost'), 'c-3': droppedAt(20, ending) };
+  const databases = { 'c-2': droppedAt(10, 'lost') };
+  if (ending !== 'absent') databases['c-3'] = droppedAt(20, ending);
   const end = { index: 10, digest: 'archived-10' };
   const logs = { [METADATA]: { name: 'metadata', ...end }, [FILE]: { name: 'file', ...file } };
   const survived = { cluster: 'c', newestId: FILE, logs };
@@ -30,6 +31,7 @@ for (const [situation, index, digest, ending, hasArchivedEnd, expected] of [
   ['has a commit in place of the seal', 20, 'own', 'whole', false, 'two'],
   ['has several commits in place of the seal', 25, 'own', 'whole', false, 'two'],
   ['has commits that an erasure has kept from the archive', 25, 'own', 'lost', true, 'two'],
+  ['is a load that the archive lacks', 25, 'own', 'absent', false, 'two'],
 ])
   test(`a dropped volume has the pasts '${expected}' if its file ${situation}`, async () => {
     const file = { index, digest };

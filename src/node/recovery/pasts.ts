@@ -78,8 +78,8 @@ async function hasOtherCommits(
   const key = keyOf(survived.cluster, group);
   const archived = reader.manifest.databases[key];
   const archivedEnd = lastPointOf(archived);
-  if (own?.digest === undefined || archived === undefined || archivedEnd === undefined)
-    return false;
+  if (own?.digest === undefined) return false;
+  if (archived === undefined || archivedEnd === undefined) return true;
   if (own.index > archivedEnd.index)
     return archived.ending !== 'whole' || !hasState(group, archivedEnd);
   const reading = digestInArchive(reader, { key, archived }, own.index);
