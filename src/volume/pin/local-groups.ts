@@ -101,9 +101,15 @@ export class LocalGroups {
     return (this.#node.host.groups.replica(group)?.room.givenUpEnd ?? null) !== null;
   }
 
-  /** Returns the log index of the state in a group's `main.db`, as far as this process knows. */
+  /**
+   * Returns the log index of the state in a group's `main.db`. If that is unknown, as after an
+   * interrupted checkpoint, it returns the start of the log, because all entries may be needed.
+   */
   checkpointOf(group: GroupId): Index {
-    return this.#node.machines.get(group)?.main.mark?.index ?? this.#saved.get(group)?.index ?? 0;
+    const machine = this.#node.machines.get(group);
+    const known = machine?.main.mark?.index ?? this.#saved.get(group)?.index;
+    if (known !== undefined) return known;
+    return machine === undefined ? this.#logOf(group).start : 0;
   }
 
   /** Returns the index after which a saved log must begin. */
