@@ -23,6 +23,7 @@ import { CLUSTER_GROUP } from './node-ports.ts';
 import { openStorage } from './open-storage.ts';
 import { applyLog, type StoredNode } from './read-catalog.ts';
 import { examineGroup, makeClusterAlone } from './recover.ts';
+import { openSurvivor } from './survivor.ts';
 
 const OLD_CLUSTER = 'c'.repeat(32);
 const GROUPS = [CLUSTER_GROUP, SECOND];
@@ -234,4 +235,25 @@ test('applyLog() tells a full disk from a damaged page', async () => {
   };
   await assert.rejects(applyLog(machine, stored, SECOND), { code: 'disk-full' });
   stored.storage.journal.close();
+});
+
+test('a recovery passes over the empty directory of a removed group', async () => {
+  const disk = diskOfMember();
+  const removed = 7;
+  const { storage } = openDisk(disk);
+  disk.makeDirectory(storage.directory.databasePath(removed));
+  storage.journal.close();
+  const survivor = await openSurvivor({
+    directory: '/data',
+    version: '',
+    logger: silentLogger,
+    ports: { disk, clock: new ManualClock(), random: new Sfc32(1, 2) },
+    openMachine: () => Promise.resolve(new IdleMachine(0)),
+    readNames: () => Promise.resolve(new Map([[SECOND, { name: 'second', nodes: null }]])),
+    lastWriteMsOf: () => 0,
+    prepare: (_stored, databases) => Promise.resolve(databases),
+  });
+  const examined = survivor.databases.map(({ group }) => group);
+  await survivor.close();
+  assert.deepEqual(examined, GROUPS);
 });

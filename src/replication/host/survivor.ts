@@ -121,6 +121,12 @@ async function examineDatabases<M extends Machine>(
     const machine = withState.has(group) ? await openMachine(directory.databasePath(group)) : null;
     const applied = machine?.applied ?? 0;
     const kept = examineListed({ group, applied, listed: names.get(group) }, stored);
+    // A crash can leave the empty directory of a removed group. Its last files are in the history,
+    // where those of a recovered group would replace them.
+    if (group !== CLUSTER_GROUP && !names.has(group) && kept.last.index === 0) {
+      await machine?.close();
+      continue;
+    }
     const lastWriteMs = lastWriteMsOf(machine, storage.restored(group)?.entries ?? []);
     // A lone member cannot skip an entry that needs a damaged page.
     const needsTrial = machine !== null && !kept.isUnusable && group !== CLUSTER_GROUP;
