@@ -26,3 +26,11 @@ test('a sleeping group whose checkpoint was interrupted needs its whole log', as
     [9, 10, 11, 12],
   );
 });
+
+test('entries that a checkpoint removes before they are read are an error', () => {
+  const node = nodeAfterInterruptedCheckpoint();
+  const entries = new LocalGroups(node).entriesOf(GROUP, 8);
+  const { log } = node.host.groups.all.get(GROUP);
+  Object.assign(log, { mark: { index: 10, term: 1 }, entries: log.entries.slice(2) });
+  assert.throws(() => [...entries], /the log has moved on/);
+});

@@ -132,9 +132,13 @@ export class LocalGroups {
    *
    * @throws {QuorliteError} `not-ready` if a checkpoint has removed some of them meanwhile
    */
-  *entriesOf(group: GroupId, after: Index): Generator<Entry> {
+  entriesOf(group: GroupId, after: Index): Generator<Entry> {
+    // The range is fixed now, because the caller may wait for its disk before it reads.
     const { start, last } = this.#logOf(group);
-    if (after < start) return;
+    return this.#entriesBetween(group, after, after < start ? after : last);
+  }
+
+  *#entriesBetween(group: GroupId, after: Index, last: Index): Generator<Entry> {
     for (let index = after + 1; index <= last; index++) {
       // The group may have woken or fallen asleep, or a new leader may have cut its log.
       const log = this.#logOf(group);
