@@ -47,7 +47,12 @@ export default defineConfig({
             processTerm: (word) =>
               /^(?:a|an|do|how|i|my|the|to)$/i.test(word) ? null : word.toLowerCase(),
           },
-          searchOptions: { boostDocument: (url) => (url.includes('/internals/') ? 0.3 : 1) },
+          searchOptions: {
+            boostDocument: (url) => {
+              if (url.includes('/guide/')) return 2;
+              return url.includes('/internals/') ? 0.3 : 1;
+            },
+          },
         },
       },
     },

@@ -28,6 +28,7 @@ const QUESTIONS = [
   ['replace a machine', 'docs/guide/machines.html#replace-a-machine'],
   ['disk full', 'docs/guide/disk-full.html#disk-full-get-writes-going-again'],
   ['database is locked', 'docs/guide/troubleshooting.html#database-is-locked'],
+  ['restore', 'docs/guide/archive.html#restore-a-cluster'],
   ['restore a cluster', 'docs/guide/archive.html#restore-a-cluster'],
 ] as const;
 
