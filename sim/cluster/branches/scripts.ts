@@ -409,8 +409,8 @@ export async function writeOneInDrill(scene: BranchScene): Promise<void> {
 }
 
 /**
- * The storage fails during the deletion of a branch, once `folder` is empty. No reader may take that
- * for damage, and the next writer must delete the rest.
+ * The storage fails during the deletion of a branch, once `folder` is empty. No reader may take
+ * that for damage, and the next writer must delete the rest.
  */
 export async function interruptDeletion(
   scene: BranchScene,
