@@ -101,7 +101,7 @@ export function updateScript(
     : 'it needs no restart';
   return `${scriptHead(record, machine)}
 is_this_machine ||
-  fail 'this machine does not have that node. On a new one, first install the folder that adds it'
+  fail 'this folder is for another machine or cluster, or its node is not installed here yet'
 for subject in ${steps.map(({ subject }) => subject).join(' ')}; do
   last=$(cat "$etc/updates/$subject" 2> /dev/null || echo 0)
   [ "$last" -le ${number} ] ||
