@@ -1,12 +1,21 @@
 /** Scripts in which a cluster is lost while its archive lacks one particular change. */
 
 import { must } from '../../../src/base/pure/assert.ts';
+import { QuorliteError } from '../../../src/base/pure/errors.ts';
+import type { GroupId } from '../../../src/base/pure/ids.ts';
 import { Backlogs } from '../../../src/cluster/archive/backlogs.ts';
 import { groupOf } from '../../../src/cluster/archive/manifest.ts';
+import { Sources } from '../../../src/cluster/archive/sources.ts';
+import { metadataDatabaseOf } from '../../../src/cluster/catalog/names.ts';
 import { intercept } from '../intercept.ts';
 import { VOLUME } from './contents.ts';
 import { loseAndRestore, recover, UPLOADED_MS } from './mishaps.ts';
 import type { BranchScene } from './scene.ts';
+
+const FILE = `${VOLUME}.a`;
+
+/** A writer tries a failed base again after 5 s. */
+const COPIED_MS = 5000 + UPLOADED_MS;
 
 /**
  * A restored volume is mounted for the first time, and only its metadata reaches the archive. That
@@ -17,17 +26,42 @@ export async function lagAfterRestore(scene: BranchScene): Promise<void> {
   await scene.settle();
   await loseAndRestore(scene);
   await scene.settle();
-  const { node } = must(scene.production.first.running, () => 'Production is down');
-  const file = node.databases.known().find(({ name }) => name === `${VOLUME}.a`);
-  const { id: group } = must(file, () => 'The volume has no SQLite file');
   {
-    using _lag = intercept(Backlogs.prototype, 'turn', (turn) => {
-      return function (this: Backlogs, wornMs) {
-        return turn.call(this, wornMs).filter(({ key }) => groupOf(key) !== group);
-      };
-    });
+    using _lag = withholdEntries(groupNamed(scene, FILE));
     await scene.write([VOLUME]);
     await scene.world.sleep(UPLOADED_MS);
+    scene.production.crash('power');
+  }
+  await loseAndRestore(scene);
+  await scene.settle();
+}
+
+/**
+ * A new branch has all bases of a volume, but no complete moment: the base of the SQLite file is
+ * later than all that has arrived of the metadata. A restore must take the state at the fork.
+ */
+export async function lagBetweenBases(scene: BranchScene): Promise<void> {
+  const { storage, world } = scene;
+  await scene.write([VOLUME, VOLUME]);
+  await scene.settle();
+  storage.fault = 'bases';
+  await loseAndRestore(scene);
+  const file = groupNamed(scene, FILE);
+  let isFileDue = false;
+  {
+    using _lateBase = intercept(Sources.prototype, 'base', (base) => {
+      return function (this: Sources, group, at) {
+        if (group !== file) return base.call(this, group, at);
+        if (isFileDue) return base.call(this, group, 'latest');
+        return Promise.reject(new QuorliteError('timeout', 'the node is busy'));
+      };
+    });
+    storage.fault = null;
+    await world.sleep(COPIED_MS);
+    using _lag = withholdEntries(groupNamed(scene, metadataDatabaseOf(VOLUME)));
+    await scene.write([VOLUME, VOLUME]);
+    isFileDue = true;
+    await world.sleep(COPIED_MS);
     scene.production.crash('power');
   }
   await loseAndRestore(scene);
@@ -45,4 +79,19 @@ export async function lagAfterErasure(scene: BranchScene): Promise<void> {
   scene.storage.fault = null;
   await recover(scene, 'nothing', 'nothing');
   await scene.settle();
+}
+
+function groupNamed({ production }: BranchScene, wanted: string): GroupId {
+  const { node } = must(production.first.running, () => 'Production is down');
+  const known = node.databases.known().find(({ name }) => name === wanted);
+  return must(known, () => `Production has no database ${wanted}`).id;
+}
+
+/** Keeps all that is new of a group out of the archive. */
+function withholdEntries(group: GroupId): Disposable {
+  return intercept(Backlogs.prototype, 'turn', (turn) => {
+    return function (this: Backlogs, wornMs) {
+      return turn.call(this, wornMs).filter(({ key }) => groupOf(key) !== group);
+    };
+  });
 }

@@ -3,7 +3,7 @@
 import { drawQuiet } from '../draw-plan.ts';
 import type { Plan } from '../plan.ts';
 import { type PlanChanges, type Story, variant } from '../story.ts';
-import { lagAfterErasure, lagAfterRestore } from './lags.ts';
+import { lagAfterErasure, lagAfterRestore, lagBetweenBases } from './lags.ts';
 import { tellAtRandom } from './random.ts';
 import { BranchScene } from './scene.ts';
 import {
@@ -72,6 +72,7 @@ export const BRANCH_STORIES: readonly Story[] = [
   storyOf('set-back-erasure', { size: 1, tell: eraseAfterSetBack }),
   storyOf('undone-swap', { size: 1, tell: outliveTheSwap }),
   storyOf('lagging-file', { size: 1, tell: lagAfterRestore }),
+  storyOf('lagging-metadata', { size: 1, tell: lagBetweenBases }),
   storyOf('lagging-erasure', { size: 1, tell: lagAfterErasure }),
   storyOf('no-room', { size: 1, tell: restoreWithoutRoom }),
   storyOf('lost-at-once', { size: 1, tell: loseAtOnce }),

@@ -57,6 +57,8 @@ export class Reader {
   readonly warnings: string[] = [];
   /** The summaries and log objects that were missing or damaged. */
   readonly unread: Set<string> = new Set();
+  /** The branches from which a reading of the last state may borrow. Others get none. */
+  otherBranches: readonly Reader[] = [];
   /** By the ids of the spans that `branches/borrow.ts` has put into `manifest`. */
   readonly lenders: Map<string, Lender> = new Map();
   readonly #known: KnownSteps | null;

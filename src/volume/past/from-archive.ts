@@ -7,6 +7,8 @@
 import { must } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { ABSORBED_MS } from '../../base/pure/readings.ts';
+import { nullIf } from '../../base/system/failures.ts';
+import { isBorrowed, readBorrowedVolume } from '../../cluster/archive/branches/borrow.ts';
 import { type Choice, chooseByName } from '../../cluster/archive/choose.ts';
 import { groupsIn, type Keyed } from '../../cluster/archive/holders.ts';
 import { clusterOf } from '../../cluster/archive/manifest.ts';
@@ -48,17 +50,18 @@ export interface ArchivedMoment extends VolumeMoment<Keyed> {
   readonly shortfall: string | null;
 }
 
+type Found = Omit<ArchivedMoment, 'warning' | 'shortfall'>;
+
 /** @throws {QuorliteError} `unknown-database`, `corrupt`; `not-kept` if no moment is complete */
 export async function momentFromArchive(
   source: ArchiveSource,
   request: ArchiveRequest,
 ): Promise<ArchivedMoment> {
   const { volume, moment } = request;
-  const found = await search(source, request);
+  const found = await searchOrBorrow(source, request);
   if (found.lack === null) return { ...found, warning: null, shortfall: null };
   const time = timeText(found.clockMs);
-  const isBorrowed = found.metadata.group.spans.some(({ id }) => source.reader.lenders.has(id));
-  if (isBorrowed && !found.isDamaged) {
+  if (isBorrowed(source.reader, found.metadata.group) && !found.isDamaged) {
     const doubt = 'and lacks any later changes, because only an earlier branch has it yet';
     return {
       ...found,
@@ -88,10 +91,21 @@ export function isNotKept(error: unknown): error is QuorliteError {
   return error instanceof QuorliteError && error.code === 'not-kept';
 }
 
-async function search(
-  source: ArchiveSource,
-  request: ArchiveRequest,
-): Promise<Omit<ArchivedMoment, 'warning' | 'shortfall'>> {
+/** The bases of a new branch are of different times, and may not have led to a moment yet. */
+async function searchOrBorrow(source: ArchiveSource, request: ArchiveRequest): Promise<Found> {
+  try {
+    return await search(source, request);
+  } catch (error) {
+    if (!(error instanceof MissingState)) throw error;
+    const borrowed = await readBorrowedVolume(source.reader, request.volume, () =>
+      search(source, request).catch(nullIf('not-kept', 'corrupt')),
+    );
+    if (borrowed === null) throw error;
+    return borrowed;
+  }
+}
+
+async function search(source: ArchiveSource, request: ArchiveRequest): Promise<Found> {
   const { volume, moment, only } = request;
   let lack: QuorliteError | null = null;
   let asked: Choice | null = null;

@@ -1,9 +1,10 @@
 /**
- * Until a base has reached a new branch, a reader takes the last state that the fork contains, from
- * any other branch. A volume comes from one branch as a whole, because the positions in its
- * metadata mean nothing in another.
+ * Until a new branch has a base of a database, or a complete moment of a volume, a reader takes the
+ * last state that the fork contains, from any other branch. A volume comes from one branch as a
+ * whole, because the positions in its metadata mean nothing in another.
  */
 
+import { CleanupStack } from '../../../base/pure/cleanup-stack.ts';
 import { nullIf } from '../../../base/system/failures.ts';
 import { entriesOf } from '../../../database/history/block.ts';
 import { decodeEntry, digestOf } from '../../../database/state/entry.ts';
@@ -43,15 +44,49 @@ export function subjectsWithoutBase({ databases, fork }: Manifest): Row[][] {
 
 /** Puts the borrowed spans into the reader's manifest. @throws {QuorliteError} `disk` */
 export async function borrowMissingBases(reader: Reader, all: readonly Branch[]): Promise<void> {
-  const subjects = subjectsWithoutBase(reader.manifest);
-  if (subjects.length === 0) return;
   const others = all.filter(isReadable).filter((branch) => branch.reader !== reader);
-  const lenders = others.map((branch) => new LendingBranch(branch.reader));
+  reader.otherBranches = others.map((branch) => branch.reader);
+  await borrow(reader, subjectsWithoutBase(reader.manifest));
+}
+
+/**
+ * Returns what `read` finds with a volume's borrowed spans in the manifest. If there are none, or
+ * `read` gives null or fails, the manifest keeps its own. @throws {QuorliteError} `disk`
+ */
+export async function readBorrowedVolume<T>(
+  reader: Reader,
+  volume: string,
+  read: () => Promise<T | null>,
+): Promise<T | null> {
+  const { databases } = reader.manifest;
+  const rows = Object.entries(databases).filter(([, row]) => volumeOf(row) === volume);
+  if (rows.some(([, row]) => isBorrowed(reader, row))) return null;
+  using undo = new CleanupStack();
+  undo.defer(() => Object.assign(databases, Object.fromEntries(rows)));
+  const hasBorrowed = await borrow(reader, [rows]);
+  const found = hasBorrowed ? await read() : null;
+  if (found !== null) undo.move();
+  return found;
+}
+
+/** Whether a row of the reader's manifest has the spans of another branch. */
+export function isBorrowed({ lenders }: Reader, { spans }: Pick<Archived, 'spans'>): boolean {
+  return spans.some(({ id }) => lenders.has(id));
+}
+
+/** Returns whether another branch has any of the subjects. */
+async function borrow(reader: Reader, subjects: readonly Row[][]): Promise<boolean> {
+  if (subjects.length === 0) return false;
+  const lenders = reader.otherBranches.map((other) => new LendingBranch(other));
+  let hasBorrowed = false;
   for (const rows of subjects) {
     const heirs = rows.filter(([, { inherited }]) => inherited !== undefined);
     const offers = bestOffers(heirs, lenders);
-    if (offers !== null) await takeOffers(reader, rows, offers);
+    if (offers === null) continue;
+    await takeOffers(reader, rows, offers);
+    hasBorrowed = true;
   }
+  return hasBorrowed;
 }
 
 /** The groups of a branch, by the runs that they list. */
