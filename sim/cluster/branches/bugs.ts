@@ -44,6 +44,10 @@ export const BRANCH_BUGS: Readonly<Record<string, Bug>> = {
       ],
     ],
   },
+  'branches: a volume is borrowed only while a base is missing': {
+    story: 'branches/lagging-metadata',
+    edits: [['volume/past/from-archive.ts', '!(error instanceof MissingState)', 'true']],
+  },
   'branches: a closed branch stays closed although it goes on': {
     story: 'branches/unfinished-copy',
     edits: [[`${FOLDER}/records.ts`, 'through >= newest &&', '']],
@@ -97,6 +101,10 @@ export const BRANCH_BUGS: Readonly<Record<string, Bug>> = {
   "branches: a recovered node's own past leaves a gap only in the last successor's branch": {
     story: 'branches/between-successors',
     edits: [[`${FOLDER}/archive.ts`, 'line.slice(0, at)', 'line.slice(0, at).slice(-1)']],
+  },
+  "branches: a recovered node's own names are missed only in the last successor's branch": {
+    story: 'branches/between-successors',
+    edits: [[`${FOLDER}/gaps.ts`, 'gaps.added.length > 0', 'branch === passed[0]']],
   },
   'branches: a time gives a database that a set-back cluster never had': {
     story: 'branches/undone-swap',

@@ -78,19 +78,20 @@ export async function preferTheNode(scene: BranchScene, rival: 'own' | 'restored
  * last one. The earlier successor's branch must not answer for the time in between.
  */
 export async function serveBetweenSuccessors(scene: BranchScene): Promise<void> {
-  await archive(scene, ALL);
+  await archive(scene, [...ALL, 'stock']);
   const image = scene.production.takeImage();
   await loseAndRestore(scene);
+  await scene.drop('stock', false);
   await archive(scene, ALL);
   scene.storage.fault = 'down';
   await setBack(scene, image);
-  await scene.write(ALL);
+  await scene.write([...ALL, 'stock']);
   scene.production.crash('power');
   scene.storage.fault = null;
   await startDrill(scene);
   await scene.world.sleep(UPLOADED_MS);
   scene.endSide();
-  await recover(scene, 'nothing', 'archive');
+  await recover(scene, 'nothing', scene.draw.pick(['node', 'archive'] as const));
   await expectServing(scene);
 }
 

@@ -100,12 +100,10 @@ export class Archive {
     const branch = must(line[at], () => 'A line is empty');
     const reader = readerOf(branch);
     const child = line[at - 1]?.manifest;
-    if (child?.fork !== undefined) {
-      if (clockMs < Infinity) this.#checkServing(branch, child, clockMs);
-      markAdded(reader.manifest, child.fork);
-    }
-    for (const { manifest } of line.slice(0, at))
-      if (manifest?.fork !== undefined) markCuts(reader.manifest, manifest.fork, clockMs);
+    if (child?.fork !== undefined && clockMs < Infinity) this.#checkServing(branch, child, clockMs);
+    const forks = line.slice(0, at).flatMap(({ manifest }) => manifest?.fork ?? []);
+    for (const fork of forks) markCuts(reader.manifest, fork, clockMs);
+    markAdded(reader.manifest, new Set(forks.flatMap(({ added }) => added[branch.id] ?? [])));
     if (clockMs === Infinity && index === Infinity) await borrowMissingBases(reader, this.branches);
     return reader;
   }
@@ -173,9 +171,9 @@ function markCuts({ databases }: Manifest, { cut }: Fork, clockMs: number): void
   }
 }
 
-/** Notes in a parent's manifest which names were in use without it. */
-function markAdded({ databases, timeMs }: Manifest, { added }: Fork): void {
-  for (const [at, name] of added.entries()) {
+/** Notes in a predecessor's manifest which names were in use without it. */
+function markAdded({ databases, timeMs }: Manifest, names: ReadonlySet<string>): void {
+  for (const [at, name] of [...names].entries()) {
     const key = `added-${at}`;
     const times = { sinceMs: timeMs, namedMs: timeMs, endedMs: null };
     const content = { begins: 0, settings: {}, spans: [], ending: 'lost' } as const;

@@ -20,7 +20,7 @@ export function damagedBranch(id: BranchId): BranchFacts {
 
 /** Returns the fork of a restore. */
 export function forkFrom(parent: BranchId | null, sinceMs: number): Fork {
-  return { parent, reason: 'restore', sinceMs, cut: {}, added: [] };
+  return { parent, reason: 'restore', sinceMs, cut: {}, added: {} };
 }
 
 /** Returns how the cluster `by` closes five log objects of `cluster`, without settling them. */

@@ -17,7 +17,7 @@ import { passesThroughDigest } from '../older/digests.ts';
 import { knownPositionOf } from '../positions.ts';
 import { ArchiveAhead, type Sources } from '../sources.ts';
 import { type Branch, isReadable, type ReadableBranch } from './read.ts';
-import type { Fork } from './records.ts';
+import type { BranchId, Fork } from './records.ts';
 
 /** A cluster, and the states with which its branch begins. */
 export interface Heir {
@@ -27,7 +27,11 @@ export interface Heir {
   readonly inherited: ReadonlyMap<GroupId, Ancestry>;
 }
 
-type Gaps = Pick<Fork, 'cut' | 'added'>;
+/** What one predecessor lacks. The fields are as in `Fork`. */
+interface Gaps {
+  readonly cut: Fork['cut'];
+  readonly added: readonly string[];
+}
 
 /**
  * `passed` has the parent, and then its predecessors beside which the cluster may have served. A
@@ -37,16 +41,18 @@ export async function gapsIn(
   passed: readonly Branch[],
   heir: Heir,
   reason: Fork['reason'],
-): Promise<Gaps> {
-  let gaps: Gaps = { cut: {}, added: [] };
-  if (reason === 'restore') return gaps;
+): Promise<Pick<Fork, 'cut' | 'added'>> {
+  const cut: Record<string, number> = {};
+  const added: Record<BranchId, readonly string[]> = {};
+  if (reason === 'restore') return { cut, added };
   const gapsOf = reason === 'recovery' ? gapsOfRecovery : gapsOfDivergence;
   for (const branch of passed.filter(isReadable)) {
-    const { cut, added } = await gapsOf(branch, heir);
+    const gaps = await gapsOf(branch, heir);
     // Branches of one cluster have the same keys, and the earlier one has the earlier cut.
-    gaps = { cut: { ...gaps.cut, ...cut }, added: branch === passed[0] ? added : gaps.added };
+    Object.assign(cut, gaps.cut);
+    if (gaps.added.length > 0) added[branch.id] = gaps.added;
   }
-  return gaps;
+  return { cut, added };
 }
 
 /** A cluster that was set back has a gap also if it has served an earlier state. */

@@ -13,8 +13,8 @@ export interface Fork {
   readonly sinceMs: number;
   /** Since when the cluster may have served other states than its predecessors have, by key. */
   readonly cut: Readonly<Record<string, number>>;
-  /** The names that the cluster had, and the parent had dropped or never heard of. */
-  readonly added: readonly string[];
+  /** The names that the cluster had, by each predecessor that had dropped or never seen them. */
+  readonly added: Readonly<Record<BranchId, readonly string[]>>;
 }
 
 /** Says that a branch is not the present one, unless it has a log object after `through`. */
