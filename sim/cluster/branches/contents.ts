@@ -56,13 +56,27 @@ export async function drop(running: Running, name: string, erases: boolean): Pro
 /** Adds the last of `ids` to a database or a volume that has the others, in one atomic step. */
 export async function write(running: Running, name: string, ids: Ids): Promise<void> {
   const id = Number(ids.at(-1));
-  if (isVolume(name)) return await writeFile(await volumesOf(running), name, ids);
+  if (isVolume(name)) return await holdVolume(running, name, (add) => add(ids));
   const db = running.db.database(name);
   if (name === PADDED && ids.length === 1)
     await db.execute('CREATE TABLE IF NOT EXISTS pad AS SELECT randomblob(?) AS bytes', [
       LARGE_BASE_BYTES,
     ]);
   await append(db, id, false);
+}
+
+/** Holds a volume for one tenure. `use` gets a function that does what `write` does. */
+export async function holdVolume<T>(
+  running: Running,
+  volume: string,
+  use: (add: (ids: Ids) => Promise<void>) => Promise<T>,
+): Promise<T> {
+  const { attachments } = await volumesOf(running);
+  const { signal } = new AbortController();
+  await using attachment = await attachments.attach(volume, { signal, force: true });
+  const { store } = attachment;
+  const start = await store.start();
+  return await use((ids) => writeFile(() => new SimulatedKernel(store, start, () => 0n), ids));
 }
 
 /** Reads all databases and volumes of a cluster, and changes none. An unusable volume is null. */
@@ -103,21 +117,14 @@ async function volumesOf({ node }: Running): Promise<Volumes> {
 }
 
 /** The writes of a volume go to its files in turn. */
-async function writeFile({ attachments }: Volumes, volume: string, ids: Ids): Promise<void> {
-  const { signal } = new AbortController();
-  await using attachment = await attachments.attach(volume, { signal, force: true });
-  const { store } = attachment;
-  const start = await store.start();
-  const recording = new Recording(
-    await new SimulatedKernel(store, start, () => 0n).readAll(),
-    null,
-  );
+async function writeFile(kernelOf: () => SimulatedKernel, ids: Ids): Promise<void> {
+  const recording = new Recording(await kernelOf().readAll(), null);
   const turn = (ids.length - 1) % FILES.length;
   const own = ids.filter((_, at) => at % FILES.length === turn);
   if (FILES[turn] === 'a.db') addRow(recording, Number(ids.at(-1)));
   else if (FILES[turn] === 'large') replaceFile(recording, 'large', largeFileOf(own));
   else replaceFile(recording, 'notes', encodeText(`${own.join()}\n`));
-  const kernel = new SimulatedKernel(store, start, () => 0n);
+  const kernel = kernelOf();
   for (const { call } of recording.calls) await kernel.call(call);
 }
 

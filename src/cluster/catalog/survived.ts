@@ -6,7 +6,6 @@
 import { createHash } from 'node:crypto';
 
 import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
-import type { Run } from '../../database/state/runs.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { noted, notedOwner, type Notes } from './archive-notes.ts';
 import type { Change } from './ask.ts';
@@ -22,8 +21,6 @@ export interface SurvivedLog {
   readonly clockMs: number;
   /** The digest of its last entry. Release 0.7 has not written this. */
   readonly digest?: string;
-  /** The run of that entry. Release 0.8 has not written this. */
-  readonly run?: Run | undefined;
 }
 
 /**

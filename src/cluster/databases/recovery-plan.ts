@@ -34,6 +34,8 @@ export interface LogPoint {
 export interface OwnState extends GroupState {
   /** Set for a SQLite file of a volume. */
   readonly token: string | null;
+  /** Set for such a file if its last commit follows the position that the metadata has stored. */
+  readonly unstoredCommit?: LogPoint;
   /** Whether the database has that state now. Otherwise the command saves a copy of the state. */
   readonly isCurrent: boolean;
   /** What a copy needs. The catalog may have forgotten the group. */

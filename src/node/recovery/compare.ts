@@ -30,7 +30,7 @@ import { type ArchivedMoment, momentFromArchive } from '../../volume/past/from-a
 import type { FileState } from '../../volume/past/moment.ts';
 import { settingsToTake } from './archived-catalog.ts';
 import { takeOtherName, withNamesakesPaired } from './names.ts';
-import { hasGoneOn, type Pasts, pastsOf } from './pasts.ts';
+import { hasAllCommits, hasGoneOn, type Pasts, pastsOf } from './pasts.ts';
 import { lineageInArchive, strangersIn, withStrangersApart } from './strangers.ts';
 
 /** What is compared. */
@@ -48,7 +48,7 @@ interface Offer extends Pick<ArchiveChoice, 'change' | 'clockMs' | 'states' | 'w
   /** Whether the archive has something that the node's logs lack. */
   readonly isNewer: boolean;
   /** Whether it follows the node's state, given that both are of one past. */
-  follows(own: ConsistentState): boolean;
+  readonly follows: (own: ConsistentState) => boolean;
 }
 
 /** @throws {QuorliteError} `disk` if the archive cannot be read; `disk-full` */
@@ -170,12 +170,15 @@ class Comparer {
     };
   }
 
-  async #pastsOf(own: ConsistentState, { isNewer, states }: Offer): Promise<Pasts> {
+  async #pastsOf(own: ConsistentState, { isNewer, states, follows }: Offer): Promise<Pasts> {
+    const { reader } = this.#sides.archive;
+    const { survived } = this.#node;
     // Without newer entries in the archive, the node is known to have had all of it.
     if (!isNewer) return 'one';
-    if (hasGoneOn(this.#node.survived, own)) return 'two';
+    if (hasGoneOn(survived, own)) return 'two';
+    if (follows(own) && !(await hasAllCommits(reader, survived, own))) return 'two';
     const offered = (states[0] ?? own.states[0]).group;
-    return await pastsOf(this.#sides.archive.reader, this.#node, { own, offered });
+    return await pastsOf(reader, this.#node, { own, offered });
   }
 
   async #offerOf(subject: Subject, { kind, timeMs }: NewerInArchive): Promise<Offer | null> {

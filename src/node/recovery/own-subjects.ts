@@ -155,17 +155,23 @@ class SubjectFinder {
     return !isRestoring && [metadata, ...files.values()].every(isUntouched);
   }
 
-  #stateOf({ metadata, files, ...facts }: FoundVolume): ConsistentState {
+  #stateOf({ metadata, files, positions, ...facts }: FoundVolume): ConsistentState {
     const own = (state: LineState, token: string | null): OwnState => {
       // A jump changes no content, and its index would seem later than any in the archive.
       const index = Math.min(state.index, this.#kept.endBeforeJumpOf(state.record));
-      return ownStateOf({ ...state, index }, token, isCurrent(state));
+      const found = ownStateOf({ ...state, index }, token, isCurrent(state));
+      if (token === null) return found;
+      const position = must(positions?.get(token), () => `The file ${token} has no position`);
+      const commit = Math.min(index, state.line.lastCommit);
+      if (commit <= position) return found;
+      // A later point of the log serves too, if the commit's entry is gone.
+      return { ...found, unstoredCommit: state.line.pointAt(commit) ?? this.#endOf(state) };
     };
     const states = [
       own(metadata, null),
       ...files.entries().map(([token, file]) => own(file, token)),
     ] as const;
-    return { states, ...facts, end: this.#endOf(metadata) };
+    return { states, ...facts, isMovedIn: positions !== null, end: this.#endOf(metadata) };
   }
 
   #endOf({ record, line }: LineState): LogPoint {

@@ -2,41 +2,34 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { spanNamed } from '../../cluster/archive/log.suite.ts';
-import { pastsOf } from './pasts.ts';
+import { hasAllCommits } from './pasts.ts';
 
-const METADATA = 2;
 const FILE = 3;
 const SHARED_RUN = 'a1a2a3a4a5a6a7a8';
-const RUNS = { earlier: [[SHARED_RUN, 15]], id: 'b1b2b3b4b5b6b7b8' };
+const END = { index: 20, digest: 'archived-20', clockMs: 1, settings: 0 };
 
-function droppedAt(index, ending) {
-  const end = { index, digest: `archived-${index}`, clockMs: 1, settings: 0 };
-  return { endedMs: 5, ending, spans: [spanNamed('span', { point: end, end })] };
+/** The archive has the file only at the index 20. Its log has left the node's run after 15. */
+const ARCHIVED = {
+  spans: [spanNamed('span', { point: END, end: END })],
+  runs: { earlier: [[SHARED_RUN, 15]], id: 'b1b2b3b4b5b6b7b8' },
+};
+
+function ownCommit(index) {
+  return { index, digest: `own-${index}`, run: [SHARED_RUN, index] };
 }
 
-/** Both sides have the same metadata of a volume. The archive has its file up to the index 20. */
-function pastsOfVolume({ file, ending, hasArchivedEnd }) {
-  const databases = { 'c-2': droppedAt(10, 'lost') };
-  if (ending !== 'absent') databases['c-3'] = { ...droppedAt(20, ending), runs: RUNS };
-  const end = { index: 10, digest: 'archived-10' };
-  const logs = { [METADATA]: { name: 'metadata', ...end }, [FILE]: { name: 'file', ...file } };
-  const survived = { cluster: 'c', newestId: FILE, logs };
-  const own = { end, states: [{ group: METADATA }, { group: FILE }] };
-  const node = { survived, hasState: () => hasArchivedEnd };
-  return pastsOf({ manifest: { databases } }, node, { own, offered: METADATA });
-}
-
-for (const [situation, index, digest, ending, hasArchivedEnd, expected] of [
-  ['has the same commits', 20, 'archived-20', 'lost', true, 'one'],
-  ['is behind', 15, 'archived-15', 'whole', false, 'one'],
-  ['has a commit in a gap of the archive', 16, 'own', 'whole', false, 'two'],
-  ['has gone on after the seal', 21, 'own', 'whole', true, 'one'],
-  ['has a commit in place of the seal', 20, 'own', 'whole', false, 'two'],
-  ['has several commits in place of the seal', 25, 'own', 'whole', false, 'two'],
-  ['has commits that an erasure has kept from the archive', 25, 'own', 'lost', true, 'two'],
-  ['is a load that the archive lacks', 25, 'own', 'absent', false, 'two'],
-])
-  test(`a dropped volume has the pasts '${expected}' if its file ${situation}`, async () => {
-    const file = { index, digest, run: [SHARED_RUN, index] };
-    assert.equal(await pastsOfVolume({ file, ending, hasArchivedEnd }), expected);
+for (const [situation, key, unstoredCommit, expected] of [
+  ['is at its stored position, and the archive lacks it', 'c-9', undefined, true],
+  ['has the last commit of the archive, without a run', 'c-3', END, true],
+  ['is behind', 'c-3', ownCommit(15), true],
+  ["is behind a successor's", 'd-7', ownCommit(15), true],
+  ['has another commit in a gap of the archive', 'c-3', ownCommit(16), false],
+  ['has another commit in place of the last', 'c-3', ownCommit(20), false],
+  ['has commits beyond the archive', 'c-3', ownCommit(25), false],
+  ['is a load that the archive lacks', 'c-9', ownCommit(25), false],
+] as const)
+  test(`hasAllCommits() gives ${expected} if the node's file ${situation}`, async () => {
+    const reader = { manifest: { databases: { [key]: ARCHIVED } } };
+    const own = { states: [{ group: 2 }, { group: FILE, unstoredCommit }] };
+    assert.equal(await hasAllCommits(reader, { cluster: 'c' }, own), expected);
   });

@@ -24,14 +24,6 @@ import { contains } from '../../database/state/runs.ts';
  */
 export type Pasts = 'one' | 'two';
 
-/** How far the node has the log of a group. */
-interface OwnLog {
-  readonly group: GroupId;
-  readonly end: LogPoint;
-  /** Whether the group is in use on the node, and has ended in the archive. */
-  readonly missedEnd: boolean;
-}
-
 /**
  * Compares the log of a database, or of a volume's metadata. `offered` is the group of the
  * archive's last state, or else the node's own. @throws {QuorliteError} `disk`
@@ -43,29 +35,30 @@ export async function pastsOf(
 ): Promise<Pasts> {
   const { survived, hasState } = node;
   const { end } = own;
-  const [{ group }, ...files] = own.states;
+  const [{ group }] = own.states;
   // An earlier recovery has made the group, without what the archive has.
   if (group > survived.newestId) return 'two';
   const { databases } = reader.manifest;
-  const archived = databases[keyOf(survived.cluster, group)];
+  const key = keyOf(survived.cluster, group);
+  const archived = databases[key];
+  const archivedEnd = lastPointOf(archived);
   const last = databases[keyOf(survived.cluster, offered)];
   const isInUse = (survived.logs[group]?.name ?? null) !== null;
   const missedEnd = isInUse && archived !== undefined && archived.endedMs !== null;
-  // A SQLite file of a volume takes commits that leave the metadata as it is.
-  for (const file of missedEnd ? files : []) {
-    const log = survived.logs[file.group];
-    if (log?.digest === undefined) continue;
-    const ownLog = { group: file.group, end: { ...log, digest: log.digest }, missedEnd };
-    if ((await pastsOfLog(reader, node, ownLog)) === 'two') return 'two';
-  }
   // A recovery of another node may have continued the state in a new group.
   if (last !== undefined && listsRun(last, end)) return 'one';
-  if (lastPointOf(archived) !== undefined)
-    return await pastsOfLog(reader, node, { group, end, missedEnd });
-  // The node's group may have replaced the archive's, which its history must show.
-  const replacedEnd = lastPointOf(last);
-  const isProven = offered < group && replacedEnd !== undefined && hasState(offered, replacedEnd);
-  return isProven ? 'one' : 'two';
+  if (archived === undefined || archivedEnd === undefined) {
+    // The node's group may have replaced the archive's, which its history must show.
+    const replacedEnd = lastPointOf(last);
+    const isProven = offered < group && replacedEnd !== undefined && hasState(offered, replacedEnd);
+    return isProven ? 'one' : 'two';
+  }
+  if (archivedEnd.digest === end.digest) return 'one';
+  // If the archive lacks the end of that log, its past may have ended without the node's entries.
+  if (hasState(group, archivedEnd)) return missedEnd && archived.ending !== 'whole' ? 'two' : 'one';
+  const passesEnd = await passesThrough(reader, { key, archived }, end).catch(nullIf('corrupt'));
+  if (passesEnd === true) return 'one';
+  return 'two';
 }
 
 /** Whether the node has gone on since an earlier recovery, which did without the archive. */
@@ -73,21 +66,27 @@ export function hasGoneOn({ logs }: Survived, { states, end }: ConsistentState):
   return end.index > (logs[states[0].group]?.index ?? Infinity);
 }
 
-/** Compares a log of the node with that of the same group in the archive. */
-async function pastsOfLog(
+/**
+ * Whether the archive has the commits that follow the positions in a volume's metadata. They leave
+ * the metadata as it is, so `pastsOf` does not see them. @throws {QuorliteError} `disk`
+ */
+export async function hasAllCommits(
   reader: Reader,
-  { survived, hasState }: ComparedNode,
-  { group, end, missedEnd }: OwnLog,
-): Promise<Pasts> {
-  const key = keyOf(survived.cluster, group);
-  const archived = reader.manifest.databases[key];
-  const archivedEnd = lastPointOf(archived);
-  if (archived === undefined || archivedEnd === undefined) return 'two';
-  if (archivedEnd.digest === end.digest) return 'one';
-  // If the archive lacks the end of that log, its past may have ended without the node's entries.
-  if (hasState(group, archivedEnd)) return missedEnd && archived.ending !== 'whole' ? 'two' : 'one';
-  const passesEnd = await passesThrough(reader, { key, archived }, end).catch(nullIf('corrupt'));
-  return passesEnd === true ? 'one' : 'two';
+  { cluster }: Survived,
+  { states }: ConsistentState,
+): Promise<boolean> {
+  const { databases } = reader.manifest;
+  for (const { group, unstoredCommit: commit } of states) {
+    if (commit === undefined) continue;
+    // A successor has the file under another number.
+    if (Object.values(databases).some((row) => listsRun(row, commit))) continue;
+    const key = keyOf(cluster, group);
+    const archived = databases[key];
+    if (archived === undefined) return false;
+    const passes = await passesThrough(reader, { key, archived }, commit).catch(nullIf('corrupt'));
+    if (passes !== true) return false;
+  }
+  return true;
 }
 
 async function passesThrough(reader: Reader, log: ArchivedLog, state: LogPoint): Promise<boolean> {

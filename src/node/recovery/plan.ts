@@ -166,7 +166,7 @@ function withDigests(survived: Survived, kept: KeptGroups): Survived {
   const logs = Object.entries(survived.logs).map(([key, log]) => {
     const end = kept.ends.get(Number(key));
     const isOfLog = end !== undefined && end.index <= log.index;
-    return [key, isOfLog ? { digest: end.digest, run: end.run, ...log } : log] as const;
+    return [key, isOfLog ? { digest: end.digest, ...log } : log] as const;
   });
   return { ...survived, logs: Object.fromEntries(logs) };
 }

@@ -37,10 +37,11 @@ export interface LineState {
 export interface FoundVolume {
   readonly metadata: LineState;
   readonly files: ReadonlyMap<DatabaseToken, LineState>;
+  /** The positions that the metadata has stored. Null if the folder had not been moved in. */
+  readonly positions: ReadonlyMap<DatabaseToken, Index> | null;
   readonly clockMs: number;
   /** The checksum of the metadata's pages. */
   readonly sum: number;
-  readonly isMovedIn: boolean;
 }
 
 /** What the search needs of a state of the metadata. */
@@ -115,7 +116,7 @@ export class VolumeSearch {
       files,
       clockMs: Math.max(facts.clockMs, ...stamps),
       sum: facts.sum,
-      isMovedIn: facts.positions !== null,
+      positions: facts.positions,
     };
   }
 
@@ -131,7 +132,7 @@ export class VolumeSearch {
           files: found.files,
           clockMs: Math.max(clockMs, found.clockMs),
           sum,
-          isMovedIn: true,
+          positions,
         };
       const limits = this.#limitsFor(positions);
       // Of a damaged file, at most the empty state is left. Its creation may be any time ago.
