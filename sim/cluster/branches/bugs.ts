@@ -48,6 +48,14 @@ export const BRANCH_BUGS: Readonly<Record<string, Bug>> = {
     story: 'branches/lagging-metadata',
     edits: [['volume/past/from-archive.ts', '!(error instanceof MissingState)', 'true']],
   },
+  'branches: a volume is borrowed only from the latest branch': {
+    story: 'branches/lagging-metadata',
+    edits: [[`${FOLDER}/borrow.ts`, 'if (found === null) continue;', 'if (found === null) break;']],
+  },
+  'branches: a branch expires although a reported one borrows its volume': {
+    story: 'branches/expired-lender',
+    edits: [[`${FOLDER}/upkeep.ts`, 'one.id !== id && inheritsVolume', 'false && inheritsVolume']],
+  },
   'branches: a closed branch stays closed although it goes on': {
     story: 'branches/unfinished-copy',
     edits: [[`${FOLDER}/records.ts`, 'through >= newest &&', '']],
@@ -113,6 +121,10 @@ export const BRANCH_BUGS: Readonly<Record<string, Bug>> = {
   "branches: an erasure of another past takes a survivor's later writes": {
     story: 'branches/undone-erasure',
     edits: [['node/recovery/pasts.ts', "missedEnd && archived.ending !== 'whole'", 'false']],
+  },
+  "branches: another past of a volume takes a survivor's commits to a SQLite file": {
+    story: 'branches/within-tenure',
+    edits: [['node/recovery/pasts.ts', 'commit === undefined', 'true']],
   },
   'branches: a deletion that was interrupted after the log is never finished': {
     story: 'branches/deleted-log',

@@ -41,30 +41,34 @@ export async function lagAfterRestore(scene: BranchScene): Promise<void> {
  * later than all that has arrived of the metadata. A restore must take the state at the fork.
  */
 export async function lagBetweenBases(scene: BranchScene): Promise<void> {
-  const { storage, world } = scene;
   await scene.write([VOLUME, VOLUME]);
   await scene.settle();
-  storage.fault = 'bases';
+  scene.storage.fault = 'bases';
   await loseAndRestore(scene);
-  const file = groupNamed(scene, FILE);
-  let isFileDue = false;
-  {
-    using _lateBase = intercept(Sources.prototype, 'base', (base) => {
-      return function (this: Sources, group, at) {
-        if (group !== file) return base.call(this, group, at);
-        if (isFileDue) return base.call(this, group, 'latest');
-        return Promise.reject(new QuorliteError('timeout', 'the node is busy'));
-      };
-    });
-    storage.fault = null;
-    await world.sleep(COPIED_MS);
-    using _lag = withholdEntries(groupNamed(scene, metadataDatabaseOf(VOLUME)));
-    await scene.write([VOLUME, VOLUME]);
-    isFileDue = true;
-    await world.sleep(COPIED_MS);
-    scene.production.crash('power');
+  await loseWithoutMoment(scene);
+  // A recovered cluster continues that branch, which has nothing to lend.
+  if (scene.draw.percent(50)) {
+    scene.storage.fault = 'bases';
+    await recover(scene, 'nothing', 'nothing');
+    await scene.world.sleep(UPLOADED_MS);
   }
   await loseAndRestore(scene);
+  await scene.settle();
+}
+
+/** The branch of a lost cluster is reported, and must still give its volume after the retention. */
+export async function outlastTheLender(scene: BranchScene): Promise<void> {
+  await scene.write([VOLUME]);
+  await scene.settle();
+  const at = must(scene.model.marks.at(-1), () => 'No time is marked');
+  await scene.write([VOLUME]);
+  await scene.settle();
+  scene.storage.fault = 'bases';
+  await loseAndRestore(scene);
+  await loseWithoutMoment(scene);
+  await loseAndRestore(scene, { at });
+  await scene.settle();
+  await scene.expire();
   await scene.settle();
 }
 
@@ -79,6 +83,27 @@ export async function lagAfterErasure(scene: BranchScene): Promise<void> {
   scene.storage.fault = null;
   await recover(scene, 'nothing', 'nothing');
   await scene.settle();
+}
+
+/** Production must have no bases yet. It gets all, the SQLite file's last, and is switched off. */
+async function loseWithoutMoment(scene: BranchScene): Promise<void> {
+  const { storage, world } = scene;
+  const file = groupNamed(scene, FILE);
+  let isFileDue = false;
+  using _lateBase = intercept(Sources.prototype, 'base', (base) => {
+    return function (this: Sources, group, at) {
+      if (group !== file) return base.call(this, group, at);
+      if (isFileDue) return base.call(this, group, 'latest');
+      return Promise.reject(new QuorliteError('timeout', 'the node is busy'));
+    };
+  });
+  storage.fault = null;
+  await world.sleep(COPIED_MS);
+  using _lag = withholdEntries(groupNamed(scene, metadataDatabaseOf(VOLUME)));
+  await scene.write([VOLUME, VOLUME]);
+  isFileDue = true;
+  await world.sleep(COPIED_MS);
+  scene.production.crash('power');
 }
 
 function groupNamed({ production }: BranchScene, wanted: string): GroupId {

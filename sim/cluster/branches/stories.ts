@@ -3,7 +3,7 @@
 import { drawQuiet } from '../draw-plan.ts';
 import type { Plan } from '../plan.ts';
 import { type PlanChanges, type Story, variant } from '../story.ts';
-import { lagAfterErasure, lagAfterRestore, lagBetweenBases } from './lags.ts';
+import { lagAfterErasure, lagAfterRestore, lagBetweenBases, outlastTheLender } from './lags.ts';
 import { tellAtRandom } from './random.ts';
 import { BranchScene } from './scene.ts';
 import {
@@ -37,6 +37,7 @@ import {
   writeOneInDrill,
 } from './scripts.ts';
 import { startAfterOlderGap, startWithSleepers } from './starts.ts';
+import { partWithinTenure } from './tenures.ts';
 
 /** The scene makes the machines, because several clusters use the same groups at the same time. */
 const PLAN: Partial<Plan> = {
@@ -70,9 +71,11 @@ export const BRANCH_STORIES: readonly Story[] = [
   storyOf('undone-drop', { size: 1, tell: outliveTheDrop }),
   storyOf('undone-erasure', { size: 1, tell: outliveTheErasure }),
   storyOf('set-back-erasure', { size: 1, tell: eraseAfterSetBack }),
+  storyOf('within-tenure', { size: 1, tell: partWithinTenure }),
   storyOf('undone-swap', { size: 1, tell: outliveTheSwap }),
   storyOf('lagging-file', { size: 1, tell: lagAfterRestore }),
   storyOf('lagging-metadata', { size: 1, tell: lagBetweenBases }),
+  storyOf('expired-lender', { size: 1, tell: outlastTheLender }, EXPIRING),
   storyOf('lagging-erasure', { size: 1, tell: lagAfterErasure }),
   storyOf('no-room', { size: 1, tell: restoreWithoutRoom }),
   storyOf('lost-at-once', { size: 1, tell: loseAtOnce }),

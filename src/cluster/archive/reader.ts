@@ -38,6 +38,12 @@ export interface Lender {
   readonly key: string;
 }
 
+/** What a reading of the last state needs to borrow more. */
+export interface Borrowing {
+  readonly others: readonly Reader[];
+  readonly ownRows: Manifest['databases'];
+}
+
 /** The newest state of one branch of an archive, and the way to its entries. */
 export class Reader {
   readonly store: EncryptedStore;
@@ -57,8 +63,8 @@ export class Reader {
   readonly warnings: string[] = [];
   /** The summaries and log objects that were missing or damaged. */
   readonly unread: Set<string> = new Set();
-  /** The branches from which a reading of the last state may borrow. Others get none. */
-  otherBranches: readonly Reader[] = [];
+  /** Set by `branches/borrow.ts`: who may lend, and the rows as the branch has stored them. */
+  borrowing: Borrowing | null = null;
   /** By the ids of the spans that `branches/borrow.ts` has put into `manifest`. */
   readonly lenders: Map<string, Lender> = new Map();
   readonly #known: KnownSteps | null;

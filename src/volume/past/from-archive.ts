@@ -8,7 +8,7 @@ import { must } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { ABSORBED_MS } from '../../base/pure/readings.ts';
 import { nullIf } from '../../base/system/failures.ts';
-import { isBorrowed, readBorrowedVolume } from '../../cluster/archive/branches/borrow.ts';
+import { readBorrowedVolume } from '../../cluster/archive/branches/borrow.ts';
 import { type Choice, chooseByName } from '../../cluster/archive/choose.ts';
 import { groupsIn, type Keyed } from '../../cluster/archive/holders.ts';
 import { clusterOf } from '../../cluster/archive/manifest.ts';
@@ -50,18 +50,21 @@ export interface ArchivedMoment extends VolumeMoment<Keyed> {
   readonly shortfall: string | null;
 }
 
-type Found = Omit<ArchivedMoment, 'warning' | 'shortfall'>;
-
 /** @throws {QuorliteError} `unknown-database`, `corrupt`; `not-kept` if no moment is complete */
 export async function momentFromArchive(
   source: ArchiveSource,
   request: ArchiveRequest,
 ): Promise<ArchivedMoment> {
   const { volume, moment } = request;
-  const found = await searchOrBorrow(source, request);
+  let hasMetDamage = false;
+  const searched = await searchOrBorrow(source, request, () => {
+    hasMetDamage = true;
+  });
+  const found = { ...searched, isDamaged: hasMetDamage && searched.lack !== null };
   if (found.lack === null) return { ...found, warning: null, shortfall: null };
   const time = timeText(found.clockMs);
-  if (isBorrowed(source.reader, found.metadata.group) && !found.isDamaged) {
+  const isBorrowed = found.metadata.group.spans.some(({ id }) => source.reader.lenders.has(id));
+  if (isBorrowed && !found.isDamaged) {
     const doubt = 'and lacks any later changes, because only an earlier branch has it yet';
     return {
       ...found,
@@ -92,28 +95,32 @@ export function isNotKept(error: unknown): error is QuorliteError {
 }
 
 /** The bases of a new branch are of different times, and may not have led to a moment yet. */
-async function searchOrBorrow(source: ArchiveSource, request: ArchiveRequest): Promise<Found> {
+async function searchOrBorrow(
+  source: ArchiveSource,
+  request: ArchiveRequest,
+  onDamage: () => void,
+): Promise<VolumeMoment<Keyed>> {
   try {
-    return await search(source, request);
+    return await search(source, request, onDamage);
   } catch (error) {
     if (!(error instanceof MissingState)) throw error;
     const borrowed = await readBorrowedVolume(source.reader, request.volume, () =>
-      search(source, request).catch(nullIf('not-kept', 'corrupt')),
+      search(source, request, onDamage).catch(nullIf('not-kept', 'corrupt')),
     );
     if (borrowed === null) throw error;
-    return borrowed;
+    return { ...borrowed, lack: error.message };
   }
 }
 
-async function search(source: ArchiveSource, request: ArchiveRequest): Promise<Found> {
+async function search(
+  source: ArchiveSource,
+  request: ArchiveRequest,
+  onDamage: () => void,
+): Promise<VolumeMoment<Keyed>> {
   const { volume, moment, only } = request;
   let lack: QuorliteError | null = null;
   let asked: Choice | null = null;
-  let isDamaged = false;
   let lacksLoad = false;
-  const onDamage = (): void => {
-    isDamaged = true;
-  };
   try {
     asked = chooseByName(source.reader, metadataDatabaseOf(volume), moment);
   } catch (error) {
@@ -141,8 +148,7 @@ async function search(source: ArchiveSource, request: ArchiveRequest): Promise<F
         const reached = lack === null ? moment : { ...moment, clockMs: metadata.point.clockMs };
         const loadedBy = lacksLoad ? null : reached;
         const found = await findMoment(metadata, past, { moment, only, loadedBy });
-        const reason = lack?.message ?? found.lack ?? choice.warning;
-        return { ...found, isDamaged: isDamaged && reason !== null, lack: reason };
+        return { ...found, lack: lack?.message ?? found.lack ?? choice.warning };
       } catch (error) {
         if (!isNotKept(error)) throw error;
         lack ??= error;

@@ -42,51 +42,55 @@ export function subjectsWithoutBase({ databases, fork }: Manifest): Row[][] {
   return [...subjects.values()].filter((rows) => lacksBase(rows.map(([, row]) => row)));
 }
 
+/** Whether a volume goes on from before the fork. Only its content shows if it has to borrow. */
+export function inheritsVolume(rows: readonly Archived[]): boolean {
+  const isHeir = (row: Archived): boolean => row.endedMs === null && row.inherited !== undefined;
+  return rows.some((row) => isHeir(row) && volumeOf(row) !== null);
+}
+
 /** Puts the borrowed spans into the reader's manifest. @throws {QuorliteError} `disk` */
 export async function borrowMissingBases(reader: Reader, all: readonly Branch[]): Promise<void> {
-  const others = all.filter(isReadable).filter((branch) => branch.reader !== reader);
-  reader.otherBranches = others.map((branch) => branch.reader);
-  await borrow(reader, subjectsWithoutBase(reader.manifest));
+  if (reader.manifest.fork === undefined) return;
+  const branches = all.filter(isReadable).filter((branch) => branch.reader !== reader);
+  const others = branches.map((branch) => branch.reader);
+  reader.borrowing = { others, ownRows: { ...reader.manifest.databases } };
+  const subjects = subjectsWithoutBase(reader.manifest);
+  if (subjects.length === 0) return;
+  const lenders = others.map((other) => new LendingBranch(other));
+  for (const rows of subjects) {
+    const [best] = offersFor(rows, lenders);
+    if (best !== undefined) await takeOffers(reader, rows, best);
+  }
 }
 
 /**
- * Returns what `read` finds with a volume's borrowed spans in the manifest. If there are none, or
- * `read` gives null or fails, the manifest keeps its own. @throws {QuorliteError} `disk`
+ * Borrows a volume from each branch that has it, the best first, until `read` finds something.
+ * Otherwise the manifest stays as it was, and the result is null. @throws {QuorliteError} `disk`
  */
 export async function readBorrowedVolume<T>(
   reader: Reader,
   volume: string,
   read: () => Promise<T | null>,
 ): Promise<T | null> {
-  const { databases } = reader.manifest;
-  const rows = Object.entries(databases).filter(([, row]) => volumeOf(row) === volume);
-  if (rows.some(([, row]) => isBorrowed(reader, row))) return null;
+  const { borrowing, manifest } = reader;
+  if (borrowing === null) return null;
+  const rows = rowsOfVolume(borrowing.ownRows, volume);
+  if (!inheritsVolume(rows.map(([, row]) => row))) return null;
+  const before = Object.fromEntries(rowsOfVolume(manifest.databases, volume));
   using undo = new CleanupStack();
-  undo.defer(() => Object.assign(databases, Object.fromEntries(rows)));
-  const hasBorrowed = await borrow(reader, [rows]);
-  const found = hasBorrowed ? await read() : null;
-  if (found !== null) undo.move();
-  return found;
-}
-
-/** Whether a row of the reader's manifest has the spans of another branch. */
-export function isBorrowed({ lenders }: Reader, { spans }: Pick<Archived, 'spans'>): boolean {
-  return spans.some(({ id }) => lenders.has(id));
-}
-
-/** Returns whether another branch has any of the subjects. */
-async function borrow(reader: Reader, subjects: readonly Row[][]): Promise<boolean> {
-  if (subjects.length === 0) return false;
-  const lenders = reader.otherBranches.map((other) => new LendingBranch(other));
-  let hasBorrowed = false;
-  for (const rows of subjects) {
-    const heirs = rows.filter(([, { inherited }]) => inherited !== undefined);
-    const offers = bestOffers(heirs, lenders);
-    if (offers === null) continue;
+  undo.defer(() => {
+    for (const [key] of rows) Reflect.deleteProperty(manifest.databases, key);
+    Object.assign(manifest.databases, before);
+  });
+  const lenders = borrowing.others.map((other) => new LendingBranch(other));
+  for (const offers of offersFor(rows, lenders)) {
     await takeOffers(reader, rows, offers);
-    hasBorrowed = true;
+    const found = await read();
+    if (found === null) continue;
+    undo.move();
+    return found;
   }
-  return hasBorrowed;
+  return null;
 }
 
 /** The groups of a branch, by the runs that they list. */
@@ -124,11 +128,16 @@ function lacksBase(rows: readonly Archived[]): boolean {
   return living.length > 0 && isInherited && rows.every(({ spans }) => spans.length === 0);
 }
 
-/** Prefers a branch that has all groups, and then the later state of the first. Null for none. */
-function bestOffers(
-  heirs: readonly Row[],
+function rowsOfVolume(databases: Manifest['databases'], volume: string): Row[] {
+  return Object.entries(databases).filter(([, row]) => volumeOf(row) === volume);
+}
+
+/** A branch that has all groups comes first, and then one with a later state of the first group. */
+function offersFor(
+  rows: readonly Row[],
   lenders: readonly LendingBranch[],
-): ReadonlyMap<string, Offer> | null {
+): ReadonlyMap<string, Offer>[] {
+  const heirs = rows.filter(([, { inherited }]) => inherited !== undefined);
   const isFirst = ([, row]: Row): boolean => volumeOf(row) === metadataVolumeOf(row.settings);
   const [firstKey] = heirs.findLast(isFirst) ?? [];
   const candidates = lenders.flatMap((lender) => {
@@ -141,7 +150,7 @@ function bestOffers(
     return first === undefined ? [] : [{ first, offers }];
   });
   candidates.sort((a, b) => a.offers.size - b.offers.size || byLateness(a.first, b.first));
-  return candidates.at(-1)?.offers ?? null;
+  return candidates.toReversed().map(({ offers }) => offers);
 }
 
 /** The log indexes of one past ascend, also through restores and recoveries. */

@@ -21,7 +21,7 @@ import { EncryptedStore, numbered } from '../encrypted-store.ts';
 import type { LogWriter } from '../log-writer.ts';
 import { Reader } from '../reader.ts';
 import { unlisted } from '../store-errors.ts';
-import { subjectsWithoutBase } from './borrow.ts';
+import { inheritsVolume, subjectsWithoutBase } from './borrow.ts';
 import { type ExclusiveWrites, KnownStates, writesOnlyIn, writesText } from './exclusive.ts';
 import { announceBranch, listBranches, signOf, storeOfBranch, urlOfBranch } from './folders.ts';
 import { changeKeyOf, removeBranch, type WholeArchive } from './others.ts';
@@ -237,12 +237,16 @@ export class BranchUpkeep {
 
   /** The writer's manifest must have the closings of the branches that go. */
   async #tidyUp(): Promise<void> {
-    const { archive, cluster, isOld, waitMs } = this.#options;
+    const { archive, cluster, id, isOld, waitMs } = this.#options;
     const nowMs = this.#shared.parts.clock.calendar();
     const all = this.#all;
     const toRekey = branchesToRekey(all, cluster, nowMs - waitMs);
-    const mayBorrow = (one: BranchFacts): boolean =>
-      !isSettled(all, one) && one.manifest !== null && subjectsWithoutBase(one.manifest).length > 0;
+    const mayBorrow = (one: BranchFacts): boolean => {
+      if (isSettled(all, one) || one.manifest === null) return false;
+      if (subjectsWithoutBase(one.manifest).length > 0) return true;
+      // The writer of another branch may have been lost before a volume had a complete moment.
+      return one.id !== id && inheritsVolume(Object.values(one.manifest.databases));
+    };
     for (const branch of this.#others) {
       const closing = this.#closingOf(branch);
       if (closing === null || this.isClosed || this.#removed.has(branch.id)) continue;
