@@ -176,7 +176,8 @@ class Comparer {
     // Without newer entries in the archive, the node is known to have had all of it.
     if (!isNewer) return 'one';
     if (hasGoneOn(survived, own)) return 'two';
-    if (follows(own) && !(await hasAllCommits(reader, survived, own))) return 'two';
+    if (follows(own) && !(await hasAllCommits(reader, survived, { own, offered: states })))
+      return 'two';
     const offered = (states[0] ?? own.states[0]).group;
     return await pastsOf(reader, this.#node, { own, offered });
   }

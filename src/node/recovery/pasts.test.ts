@@ -14,6 +14,12 @@ const ARCHIVED = {
   runs: { earlier: [[SHARED_RUN, 15]], id: 'b1b2b3b4b5b6b7b8' },
 };
 
+function compare({ key, unstoredCommit, offered }) {
+  const reader = { manifest: { databases: { [key]: ARCHIVED } } };
+  const own = { states: [{ group: 2 }, { group: FILE, unstoredCommit }] };
+  return hasAllCommits(reader, { cluster: 'c' }, { own, offered });
+}
+
 function ownCommit(index) {
   return { index, digest: `own-${index}`, run: [SHARED_RUN, index] };
 }
@@ -29,7 +35,12 @@ for (const [situation, key, unstoredCommit, expected] of [
   ['is a load that the archive lacks', 'c-9', ownCommit(25), false],
 ] as const)
   test(`hasAllCommits() gives ${expected} if the node's file ${situation}`, async () => {
-    const reader = { manifest: { databases: { [key]: ARCHIVED } } };
-    const own = { states: [{ group: 2 }, { group: FILE, unstoredCommit }] };
-    assert.equal(await hasAllCommits(reader, { cluster: 'c' }, own), expected);
+    assert.equal(await compare({ key, unstoredCommit, offered: [] }), expected);
   });
+
+test("hasAllCommits() needs the commit in the offered moment, and not only in the file's log", async () => {
+  const offeredAt = (index) =>
+    compare({ key: 'c-3', unstoredCommit: ownCommit(15), offered: [{ group: FILE, index }] });
+  assert.equal(await offeredAt(14), false);
+  assert.equal(await offeredAt(15), true);
+});

@@ -14,7 +14,11 @@ import { type ComparedNode, lastPointOf } from '../../cluster/archive/newer.ts';
 import { type ArchivedLog, digestInArchive } from '../../cluster/archive/older/digests.ts';
 import type { Reader } from '../../cluster/archive/reader.ts';
 import type { Survived } from '../../cluster/catalog/survived.ts';
-import type { ConsistentState, LogPoint } from '../../cluster/databases/recovery-plan.ts';
+import type {
+  ConsistentState,
+  GroupState,
+  LogPoint,
+} from '../../cluster/databases/recovery-plan.ts';
 import { FIRST_DIGEST } from '../../database/state/entry.ts';
 import { contains } from '../../database/state/runs.ts';
 
@@ -67,17 +71,19 @@ export function hasGoneOn({ logs }: Survived, { states, end }: ConsistentState):
 }
 
 /**
- * Whether the archive has the commits that follow the positions in a volume's metadata. They leave
- * the metadata as it is, so `pastsOf` does not see them. @throws {QuorliteError} `disk`
+ * Whether the `offered` states have the commits that follow the positions in a volume's metadata.
+ * Those leave the metadata as it is, so `pastsOf` does not see them. @throws {QuorliteError} `disk`
  */
 export async function hasAllCommits(
   reader: Reader,
   { cluster }: Survived,
-  { states }: ConsistentState,
+  { own, offered }: { readonly own: ConsistentState; readonly offered: readonly GroupState[] },
 ): Promise<boolean> {
   const { databases } = reader.manifest;
-  for (const { group, unstoredCommit: commit } of states) {
+  for (const { group, unstoredCommit: commit } of own.states) {
     if (commit === undefined) continue;
+    // The archive's last complete moment may end before a commit that its log has.
+    if (offered.some((state) => state.group === group && state.index < commit.index)) return false;
     // A successor has the file under another number.
     if (Object.values(databases).some((row) => listsRun(row, commit))) continue;
     const key = keyOf(cluster, group);
