@@ -38,7 +38,7 @@ for (const [situation, key, unstoredCommit, expected] of [
     assert.equal(await compare({ key, unstoredCommit, offered: [] }), expected);
   });
 
-test("hasAllCommits() needs the commit in the offered moment, and not only in the file's log", async () => {
+test('hasAllCommits() needs the commit in the offered moment, not only in a log', async () => {
   const offeredAt = (index) =>
     compare({ key: 'c-3', unstoredCommit: ownCommit(15), offered: [{ group: FILE, index }] });
   assert.equal(await offeredAt(14), false);
