@@ -75,7 +75,7 @@ export const BRANCH_BUGS: Readonly<Record<string, Bug>> = {
     ],
   },
   'branches: a closed branch expires although only it has some writes': {
-    story: 'branches/repeated-time',
+    story: 'branches/repeated-sql',
     edits: [
       [
         `${FOLDER}/upkeep.ts`,

@@ -26,6 +26,8 @@ export async function lagAfterRestore(scene: BranchScene): Promise<void> {
   await scene.settle();
   await loseAndRestore(scene);
   await scene.settle();
+  // Then no earlier branch can lend the volume.
+  await scene.expire();
   {
     using _lag = withholdEntries(groupNamed(scene, FILE));
     await scene.write([VOLUME]);

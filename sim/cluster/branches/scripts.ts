@@ -227,12 +227,16 @@ async function restoreOwnPast(scene: BranchScene): Promise<void> {
     scene.world.violate('restored', `the rejected writes ${[...rejected].join()} are back`);
 }
 
-/** `--restore-at` stays in the configuration, and takes the next cluster back again. */
-export async function repeatTheTime(scene: BranchScene): Promise<void> {
-  const at = await archive(scene, ALL);
+/**
+ * `--restore-at` stays in the configuration, and takes the next cluster back again. A reported
+ * branch with a volume keeps all others, so only databases show that it keeps itself.
+ */
+export async function repeatTheTime(scene: BranchScene, of: 'all' | 'databases'): Promise<void> {
+  const names = of === 'all' ? ALL : ['main', PADDED];
+  const at = await archive(scene, names);
   await archive(scene, ['main']);
   await loseAndRestore(scene, { at });
-  await archive(scene, ALL);
+  await archive(scene, names);
   await loseAndRestore(scene, { at });
   await expectServing(scene);
   await scene.expire();
