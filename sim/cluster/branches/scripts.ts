@@ -441,39 +441,6 @@ export async function interruptDeletion(
   await scene.expire();
 }
 
-/** A chain loses its only member, and the operator restarts it empty. Only the archive has more. */
-export async function restartTheChain(scene: BranchScene): Promise<void> {
-  const { model, production } = scene;
-  const lost = must(production.machines.at(-1), () => 'Production has no machine');
-  const chain = { order: [lost.id], minimum: 1 };
-  await production.read('create a chain', ({ node }) =>
-    node.databases.create('stock', 5000, { protocol: 'chain', chain }),
-  );
-  production.past.states.set('stock', []);
-  await archive(scene, ['main', 'stock', 'stock', 'stock', 'stock', 'stock', 'stock']);
-  lost.crash('power');
-  production.machines = production.machines.slice(0, -1);
-  // The new writer cannot compare the chain's log before the chain has restarted.
-  await scene.restart();
-  await scene.world.sleep(UPLOADED_MS);
-  model.onMishap();
-  const { states, writes } = production.past;
-  const kept = writes.difference(new Set(states.get('stock')));
-  production.past = model.begin(new Map([...states, ['stock', []]]), kept);
-  await production.read('restart the chain', async ({ node }) => {
-    const known = node.databases.known().find(({ name }) => name === 'stock');
-    const { epoch } = must(known?.chain, () => 'The chain has no layout');
-    const restart = { order: [production.first.id], restartEpoch: epoch };
-    await node.databases.configure('stock', { chain: restart }, 5000);
-  });
-  await production.read('remove the member', ({ node }) =>
-    node.databases.main.remove(lost.id, 5000),
-  );
-  await scene.world.sleep(UPLOADED_MS);
-  await archive(scene, ['main', 'stock']);
-  await scene.dismissAll();
-}
-
 /** Sets production back under its archive, and writes while the storage is down. */
 async function diverge(scene: BranchScene): Promise<void> {
   await archive(scene, ['main']);
@@ -485,7 +452,7 @@ async function diverge(scene: BranchScene): Promise<void> {
 }
 
 /** Writes, and returns a time at which the archive has that. */
-async function archive(scene: BranchScene, names: readonly string[]): Promise<Mark> {
+export async function archive(scene: BranchScene, names: readonly string[]): Promise<Mark> {
   await scene.write(names);
   if (!(await scene.settle())) throw new Error(`Production has halted: ${scene.production.halt}`);
   return must(scene.model.marks.at(-1), () => 'No time is marked');

@@ -3,6 +3,7 @@
 import { drawQuiet } from '../draw-plan.ts';
 import type { Plan } from '../plan.ts';
 import { type PlanChanges, type Story, variant } from '../story.ts';
+import { restartTheChain } from './chains.ts';
 import { lagAfterErasure, lagAfterRestore, lagBetweenBases, outlastTheLender } from './lags.ts';
 import { tellAtRandom } from './random.ts';
 import { BranchScene } from './scene.ts';
@@ -26,7 +27,6 @@ import {
   repeatTheRecovery,
   repeatTheTime,
   restartInDrill,
-  restartTheChain,
   restoreInTurn,
   restoreWithoutRoom,
   serveBetweenSuccessors,
