@@ -64,6 +64,10 @@ export const BRANCH_BUGS: Readonly<Record<string, Bug>> = {
     story: 'branches/clone',
     edits: [[`${FOLDER}/archive.ts`, 'open.length === 1 ? open[0] : undefined', 'open.at(-1)']],
   },
+  "branches: a restored cluster continues the branch of its original's clone": {
+    story: 'branches/after-clone',
+    edits: [[`${FOLDER}/fork.ts`, 'taken.branch.manifest.timeMs > sinceMs', 'false']],
+  },
   'branches: a writer closes the branch that it leaves': {
     story: 'branches/erased-proof',
     edits: [

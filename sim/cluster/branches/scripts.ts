@@ -273,6 +273,25 @@ export async function writeBeside(scene: BranchScene, kind: 'drill' | 'clone'): 
   await scene.expire();
 }
 
+/** A clone's branch is later than its original's. The original's successor must not continue it. */
+export async function outliveTheClone(scene: BranchScene): Promise<void> {
+  await archive(scene, ALL);
+  scene.storage.fault = 'down';
+  const clone = await startClone(scene);
+  await scene.write(['main'], clone);
+  clone.crash('power');
+  scene.side = null;
+  await archive(scene, ALL);
+  scene.side = clone;
+  await clone.start();
+  await archive(scene, []);
+  await scene.dismissAll();
+  await archive(scene, ALL);
+  const step = scene.draw.pick(['restore', 'restore', 'recover'] as const);
+  await (step === 'restore' ? loseAndRestore(scene) : recover(scene, 'nothing', 'nothing'));
+  await expectServing(scene);
+}
+
 /** Production restarts during a drill, and stops. A recovery keeps its data and its URL. */
 export async function restartInDrill(scene: BranchScene): Promise<void> {
   const { production, world } = scene;

@@ -90,7 +90,7 @@ function passedBranches(
 ): Branch[] {
   const lastOf = (writer: ClusterId | undefined): Branch | undefined => {
     const written = oldestFirst(all.filter((one) => writerOf(one) === writer));
-    return written.find(({ id }) => id === noted) ?? written.at(-1);
+    return written.find(({ id }) => id === noted) ?? lastServing(written, taken);
   };
   const writers = [cluster, notes.writer, ...predecessorsIn(notes).toReversed()];
   const own = writers.map(lastOf).find((branch) => branch !== undefined);
@@ -99,6 +99,17 @@ function passedBranches(
   if (parent === undefined) return [];
   const ended = own === undefined ? [] : lineOf(all, own).slice(1);
   return lineOf(all, parent).filter((branch) => branch === parent || !ended.includes(branch));
+}
+
+/**
+ * Returns the newest of one cluster's branches, unless the taken one has gone on beside that. The
+ * two are then those of a clone and its original, and the operator has chosen between them.
+ */
+function lastServing(written: readonly Branch[], taken: Taken | null): Branch | undefined {
+  const newest = written.at(-1);
+  if (taken === null || !written.includes(taken.branch)) return newest;
+  const sinceMs = newest?.manifest?.fork?.sinceMs ?? 0;
+  return taken.branch.manifest.timeMs > sinceMs ? taken.branch : newest;
 }
 
 /** A group that does not answer is left out, or has the state that this node has saved. */
