@@ -68,6 +68,12 @@ export const BRANCH_BUGS: Readonly<Record<string, Bug>> = {
     story: 'branches/after-clone',
     edits: [[`${FOLDER}/fork.ts`, 'taken.branch.manifest.timeMs > sinceMs', 'false']],
   },
+  'branches: a recovery takes the source of a restored cluster for a stranger': {
+    story: 'branches/lagging-branch',
+    edits: [
+      ['node/recovery/finish.ts', 'await isBeforeOwnBranch(parts, survived, reader)', 'false'],
+    ],
+  },
   'branches: a writer closes the branch that it leaves': {
     story: 'branches/erased-proof',
     edits: [

@@ -74,6 +74,18 @@ export async function outlastTheLender(scene: BranchScene): Promise<void> {
   await scene.settle();
 }
 
+/** A restored cluster is recovered before its branch has begun. Its source is no stranger. */
+export async function lagBeforeBranch(scene: BranchScene): Promise<void> {
+  await scene.write(['main']);
+  await scene.settle();
+  scene.storage.fault = 'anything';
+  await loseAndRestore(scene);
+  await scene.write(['main']);
+  for (let left = scene.draw.between(1, 2); left > 0; left--)
+    await recover(scene, 'nothing', 'nothing');
+  await scene.settle();
+}
+
 /** A survivor has erased a database that the archive still has. Its recovery has no loss. */
 export async function lagAfterErasure(scene: BranchScene): Promise<void> {
   await scene.write(['stock']);

@@ -4,7 +4,13 @@ import { drawQuiet } from '../draw-plan.ts';
 import type { Plan } from '../plan.ts';
 import { type PlanChanges, type Story, variant } from '../story.ts';
 import { restartTheChain } from './chains.ts';
-import { lagAfterErasure, lagAfterRestore, lagBetweenBases, outlastTheLender } from './lags.ts';
+import {
+  lagAfterErasure,
+  lagAfterRestore,
+  lagBeforeBranch,
+  lagBetweenBases,
+  outlastTheLender,
+} from './lags.ts';
 import { tellAtRandom } from './random.ts';
 import { BranchScene } from './scene.ts';
 import {
@@ -77,6 +83,7 @@ export const BRANCH_STORIES: readonly Story[] = [
   storyOf('lagging-file', { size: 1, tell: lagAfterRestore }, EXPIRING),
   storyOf('lagging-metadata', { size: 1, tell: lagBetweenBases }),
   storyOf('expired-lender', { size: 1, tell: outlastTheLender }, EXPIRING),
+  storyOf('lagging-branch', { size: 1, tell: lagBeforeBranch }),
   storyOf('lagging-erasure', { size: 1, tell: lagAfterErasure }),
   storyOf('no-room', { size: 1, tell: restoreWithoutRoom }),
   storyOf('lost-at-once', { size: 1, tell: loseAtOnce }),

@@ -9,6 +9,7 @@ import { hasCode, messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { restoreWhenRoom } from '../../base/system/restore-room.ts';
 import { Archive } from '../../cluster/archive/branches/archive.ts';
+import { predecessorsIn } from '../../cluster/archive/branches/choice.ts';
 import { ROOT } from '../../cluster/archive/branches/records.ts';
 import { hasTakenAll } from '../../cluster/archive/branches/taken.ts';
 import { openGroupsIn } from '../../cluster/archive/catalog-changes.ts';
@@ -101,6 +102,7 @@ async function openCompared(
     const { reader, branch } = await readingArchive(access, () =>
       readBranch(parts, access, survived),
     );
+    if (await isBeforeOwnBranch(parts, survived, reader)) return null;
     if (reader.manifest.cluster !== survived.cluster)
       throw new QuorliteError(
         'wrong-cluster',
@@ -130,6 +132,19 @@ async function openCompared(
     throw new QuorliteError('configuration', `${undecided}, in a repeated quorlite recover`);
   if (archive.comparison !== parts.plan.comparison) keepComparison(parts, archive);
   return archive;
+}
+
+/**
+ * Whether the archive has only a predecessor of a cluster that has never written it. The next
+ * writer reports any writes of that predecessor which the cluster lacks.
+ */
+async function isBeforeOwnBranch(
+  { table }: RecoveryParts,
+  { cluster, isPresumed }: Survived,
+  { manifest: { cluster: writer } }: Reader,
+): Promise<boolean> {
+  if (isPresumed !== true || writer === null || writer === cluster) return false;
+  return predecessorsIn(await readNotes(table)).includes(writer);
 }
 
 /** Reads the branch that the command has compared, or else the cluster's own. */
