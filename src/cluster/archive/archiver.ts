@@ -70,9 +70,10 @@ const REFUSED_MS = 60_000;
 
 /**
  * The pauses after new writers in a row that were outdated before they could upload an entry. Two
- * copies of a cluster would otherwise displace each other in turns.
+ * copies of a cluster would otherwise displace each other in turns. The other copy needs the time
+ * of two log objects, so a shorter pause is of no use.
  */
-const DISPLACED_PAUSES = { ...PAUSES, pauseMsMax: REFUSED_MS };
+const DISPLACED_PAUSES = { pauseMs: WRITE_MS, pauseMsMax: REFUSED_MS };
 
 /** A new database needs two log objects. A lag below this is not the fault of an old failure. */
 const USUAL_LAG_MS = 3 * WRITE_MS;
@@ -213,7 +214,8 @@ export class Archiver {
         if (!isUsual) this.#fail(error);
         isRefused = pauses.failures > 0 && needsOperator(error);
         pauseMs = isRefused ? REFUSED_MS : pauses.next();
-        if (isOutdated) pauseMs = Math.max(pauseMs, this.#displacements.next());
+        const displacedMs = isOutdated ? this.#displacements.next() : 0;
+        if (!isUsual) pauseMs = Math.max(pauseMs, displacedMs);
       }
       await pause(parts, pauseMs, signal);
     }
