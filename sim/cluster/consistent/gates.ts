@@ -18,7 +18,8 @@ export const UPKEEP_MS = 70_000;
 /** Within this time, a node that gets all packets installs its snapshots. */
 const SNAPSHOTS_MS = 10_000;
 
-const SET_ASIDE = /\/pinned\/\d+\.json$/;
+/** Matches the note of a state that the pin has set aside. */
+export const SET_ASIDE = /\/pinned\/\d+\.json$/;
 
 /** The SQLite files run ahead of the metadata, until their checkpoints are due. */
 export async function outrunMetadata(lags: LagScene): Promise<void> {

@@ -1,6 +1,6 @@
 /** Only `volume accept` turns a volume that is left out into one that can be mounted. */
 
-import { must } from '../../../src/base/pure/assert.ts';
+import { assert, must } from '../../../src/base/pure/assert.ts';
 import { messageOf, QuorliteError } from '../../../src/base/pure/errors.ts';
 import type { GroupId } from '../../../src/base/pure/ids.ts';
 import { ABSORBED_MS } from '../../../src/base/pure/readings.ts';
@@ -21,7 +21,7 @@ import { LEFT_OUT, textOf } from '../recovery/model.ts';
 import { starve } from '../recovery/starve.ts';
 import { readFiles, readSubject } from '../recovery/subjects.ts';
 import { archiveOf } from '../volume/restores.ts';
-import { missFileCommits } from './gates.ts';
+import { missFileCommits, SET_ASIDE } from './gates.ts';
 import type { LagScene } from './lags.ts';
 
 /** A command, and the reason with which it must be refused. */
@@ -371,7 +371,10 @@ function awaitServing({ scene }: LagScene, machine: Machine): Promise<void> {
 async function recoverWithoutPin(lags: LagScene): Promise<void> {
   const fileGroups = lags.groupsOf('files');
   using _metadata = lags.starve('metadata');
-  await missFileCommits(lags);
+  const hasSnapshot = (): boolean => lags.laggard.disk.files().some((one) => SET_ASIDE.test(one));
+  // A leader that still has the entries sends those, and the node then keeps its checkpoint.
+  for (let round = 0; round < 3 && !hasSnapshot(); round++) await missFileCommits(lags);
+  assert(hasSnapshot(), () => 'The node has got no snapshot of a SQLite file');
   await recoverWithoutPast(lags, fileGroups);
 }
 
