@@ -74,6 +74,10 @@ export const BRANCH_BUGS: Readonly<Record<string, Bug>> = {
       ['node/recovery/finish.ts', 'await isBeforeOwnBranch(parts, survived, reader)', 'false'],
     ],
   },
+  'branches: a recovery gives up a branch that has begun after it': {
+    story: 'branches/later-drill',
+    edits: [[`${FOLDER}/fork.ts`, ' && (manifest?.fork?.sinceMs ?? 0) <= sinceMs', '']],
+  },
   'branches: a writer closes the branch that it leaves': {
     story: 'branches/erased-proof',
     edits: [

@@ -9,7 +9,7 @@ import { Sources } from '../../../src/cluster/archive/sources.ts';
 import { metadataDatabaseOf } from '../../../src/cluster/catalog/names.ts';
 import { intercept } from '../intercept.ts';
 import { VOLUME } from './contents.ts';
-import { loseAndRestore, recover, UPLOADED_MS } from './mishaps.ts';
+import { loseAndRestore, recover, startDrill, UPLOADED_MS } from './mishaps.ts';
 import type { BranchScene } from './scene.ts';
 
 const FILE = `${VOLUME}.a`;
@@ -83,6 +83,23 @@ export async function lagBeforeBranch(scene: BranchScene): Promise<void> {
   await scene.write(['main']);
   for (let left = scene.draw.between(1, 2); left > 0; left--)
     await recover(scene, 'nothing', 'nothing');
+  await scene.settle();
+}
+
+/** A drill begins between `--accept-loss` and its branch. The operator has not given that one up. */
+export async function lagBehindDrill(scene: BranchScene): Promise<void> {
+  await scene.write(['main']);
+  await scene.settle();
+  scene.storage.fault = 'anything';
+  await recover(scene, 'accept loss', 'nothing');
+  await scene.write(['main']);
+  scene.production.crash('kill');
+  scene.storage.fault = null;
+  await scene.write(['main'], await startDrill(scene));
+  await scene.world.sleep(UPLOADED_MS);
+  scene.endSide();
+  await scene.survey();
+  await scene.production.start();
   await scene.settle();
 }
 

@@ -8,6 +8,7 @@ import {
   lagAfterErasure,
   lagAfterRestore,
   lagBeforeBranch,
+  lagBehindDrill,
   lagBetweenBases,
   outlastTheLender,
 } from './lags.ts';
@@ -84,6 +85,7 @@ export const BRANCH_STORIES: readonly Story[] = [
   storyOf('lagging-metadata', { size: 1, tell: lagBetweenBases }),
   storyOf('expired-lender', { size: 1, tell: outlastTheLender }, EXPIRING),
   storyOf('lagging-branch', { size: 1, tell: lagBeforeBranch }),
+  storyOf('later-drill', { size: 1, tell: lagBehindDrill }),
   storyOf('lagging-erasure', { size: 1, tell: lagAfterErasure }),
   storyOf('no-room', { size: 1, tell: restoreWithoutRoom }),
   storyOf('lost-at-once', { size: 1, tell: loseAtOnce }),

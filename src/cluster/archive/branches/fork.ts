@@ -143,7 +143,11 @@ async function closingsBy(
 ): Promise<Closings> {
   const { all, notes, parts, cluster } = forking;
   const atMs = Math.floor(parts.clock.calendar());
-  const isGivenUp = survivedIn(notes)?.archive === 'given up';
+  const acceptsLoss = survivedIn(notes)?.archive === 'given up';
+  const { sinceMs } = must(startIn(notes), () => 'A cluster that closes branches has no start');
+  // The operator cannot have given up a branch that has begun after the recovery.
+  const isGivenUp = ({ manifest }: Branch): boolean =>
+    acceptsLoss && (manifest?.fork?.sinceMs ?? 0) <= sinceMs;
   const closings: Record<BranchId, Closing> = {};
   const close = (branch: Branch, isSettled: boolean, through = branch.newest): void => {
     const fate = isSettled
@@ -155,7 +159,7 @@ async function closingsBy(
     const isTaken = branch === taken?.branch && lastWritten(taken.branch.manifest) <= taken.through;
     if (isTaken) close(branch, isKept(taken, states), Math.max(branch.newest, taken.through));
     else if (await isContained(branch, forking, states)) close(branch, true);
-    else if (isGivenUp) close(branch, false);
+    else if (isGivenUp(branch)) close(branch, false);
   }
   return closings;
 }
