@@ -74,19 +74,23 @@ export async function outlastTheLender(scene: BranchScene): Promise<void> {
   await scene.settle();
 }
 
-/** A restored cluster is recovered before its branch has begun. Its source is no stranger. */
+/**
+ * A restored cluster erases a database, and is recovered, before its branch has begun. Its source
+ * is no stranger, and has no writes that the cluster lacks.
+ */
 export async function lagBeforeBranch(scene: BranchScene): Promise<void> {
-  await scene.write(['main']);
+  await scene.write(['main', 'stock']);
   await scene.settle();
   scene.storage.fault = 'anything';
   await loseAndRestore(scene);
   await scene.write(['main']);
+  await scene.drop('stock', true);
   for (let left = scene.draw.between(1, 2); left > 0; left--)
     await recover(scene, 'nothing', 'nothing');
   await scene.settle();
 }
 
-/** A drill begins between `--accept-loss` and its branch. The operator has not given that one up. */
+/** A drill begins between `--accept-loss` and its branch. Nobody has given that one up. */
 export async function lagBehindDrill(scene: BranchScene): Promise<void> {
   await scene.write(['main']);
   await scene.settle();

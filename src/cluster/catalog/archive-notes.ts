@@ -110,6 +110,11 @@ export function noted(notes: Notes): Change[] {
   return [[TABLE], ...Object.entries(notes).map(set)];
 }
 
+/** Whether the cluster has written an archive, or was restored from one. */
+export function knowsArchive({ keys, cluster }: Notes): boolean {
+  return keys !== undefined || cluster !== undefined;
+}
+
 /** Returns the statements which note that this cluster takes the place of another one now. */
 export function notedStart(nowMs: number): Change[] {
   const names: Change = ["REPLACE INTO archive SELECT 'names', ifnull(max(id), 0) FROM names"];

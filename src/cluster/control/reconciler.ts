@@ -7,7 +7,7 @@ import type { Alarm } from '../../base/system/scope.ts';
 import { PEER_FORMAT_MIN, RELEASE_FORMAT } from '../../database/state/entry.ts';
 import { Absence } from '../../replication/host/membership/absence.ts';
 import type { Member } from '../../replication/raft/config.ts';
-import { keysIn, readNotes } from '../catalog/archive-notes.ts';
+import { knowsArchive, readNotes } from '../catalog/archive-notes.ts';
 import { notedEnd } from '../catalog/log-ends.ts';
 import { type Action, isWaiting, nextActions, type Situation } from '../catalog/next-actions.ts';
 import { mayHave, type Presence } from '../catalog/placement/placement.ts';
@@ -213,7 +213,7 @@ export async function align({ table, agent }: Parts, id: GroupId): Promise<void>
   const least = record.name === null ? record.begins : 0;
   try {
     const found = await held.use(({ headers }) => headers.set(record.header, HEADER_MS, least));
-    const isArchived = found.end !== undefined && keysIn(await readNotes(table)) !== null;
+    const isArchived = found.end !== undefined && knowsArchive(await readNotes(table));
     const ended = isArchived ? notedEnd(id, found.end) : [];
     await table.change([...ended, ...noteHeader(id, record.header.revision, found)], STEP_MS);
   } catch (error) {
