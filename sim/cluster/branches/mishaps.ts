@@ -203,7 +203,11 @@ async function restored(scene: BranchScene, wish: RestoreWish): Promise<Site> {
   const isRestored = (one: Reading): boolean => [...statesOf(one)].every(isSame);
   const written = [...states].flatMap(([name, ids]) => (ids.length > 0 ? name : []));
   const wholeEnds = laterEnds.filter((one) => written.every((name) => statesOf(one).has(name)));
-  if (!isRestored(reading) && (at !== undefined || !wholeEnds.some(isRestored))) {
+  // An erasure that arrives meanwhile takes the time's state away, which the restore reports.
+  const rereading =
+    at && later.length > 0 && (await reader.readAt(source, at.clockMs, reading.keys()));
+  const others = at === undefined ? wholeEnds : [rereading || reading];
+  if (![reading, ...others].some(isRestored)) {
     const expected = textOf(statesOf(reading));
     world.violate('restored', `a restore gives ${textOf(states)}, and not ${expected}`);
   }
