@@ -76,7 +76,21 @@ export const BRANCH_BUGS: Readonly<Record<string, Bug>> = {
   },
   'branches: a recovery gives up a branch that has begun after it': {
     story: 'branches/later-drill',
-    edits: [[`${FOLDER}/fork.ts`, ' && (manifest?.fork?.sinceMs ?? 0) <= sinceMs', '']],
+    edits: [[`${FOLDER}/fork.ts`, ' && !isLater(branch)', '']],
+  },
+  'branches: a restored cluster forgets what it erases before its first upload': {
+    story: 'branches/lagging-branch',
+    edits: [
+      [
+        'cluster/catalog/archive-notes.ts',
+        'keys !== undefined || cluster !== undefined',
+        'keys !== undefined',
+      ],
+    ],
+  },
+  'branches: a node without its own branch leaves a gap only in the taken one': {
+    story: 'branches/between-later',
+    edits: [[`${FOLDER}/fork.ts`, 'isWritten ? lineOf', 'own !== undefined ? lineOf']],
   },
   'branches: a writer closes the branch that it leaves': {
     story: 'branches/erased-proof',

@@ -83,6 +83,8 @@ export async function serveBetweenSuccessors(scene: BranchScene): Promise<void> 
   await loseAndRestore(scene);
   await scene.drop('stock', false);
   await archive(scene, ALL);
+  // With a short retention, the node's own branch is deleted.
+  if (Number(scene.world.plan.retentionMs) < 60_000) await scene.expire();
   scene.storage.fault = 'down';
   await setBack(scene, image);
   await scene.write([...ALL, 'stock']);

@@ -113,6 +113,7 @@ export const BRANCH_STORIES: readonly Story[] = [
   storyOf('deleted-keys', { size: 1, tell: (scene) => interruptDeletion(scene, 'keys') }, EXPIRING),
   storyOf('deleted-survivor', { size: 1, tell: recoverAfterDeletion }, EXPIRING),
   storyOf('between-successors', { size: 1, tell: serveBetweenSuccessors }),
+  storyOf('between-later', { size: 1, tell: serveBetweenSuccessors }, EXPIRING),
   storyOf('in-turn', { size: 1, tell: restoreInTurn }, EXPIRING),
 ];
 

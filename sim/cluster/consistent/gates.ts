@@ -19,7 +19,7 @@ export const UPKEEP_MS = 70_000;
 const SNAPSHOTS_MS = 10_000;
 
 /** Matches the note of a state that the pin has set aside. */
-export const SET_ASIDE = /\/pinned\/\d+\.json$/;
+export const SET_ASIDE: RegExp = /\/pinned\/\d+\.json$/;
 
 /** The SQLite files run ahead of the metadata, until their checkpoints are due. */
 export async function outrunMetadata(lags: LagScene): Promise<void> {

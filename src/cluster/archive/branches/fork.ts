@@ -97,7 +97,9 @@ function passedBranches(
   const candidates = [own, taken?.branch].filter((branch) => branch !== undefined);
   const parent = oldestFirst(candidates).at(-1);
   if (parent === undefined) return [];
-  const ended = own === undefined ? [] : lineOf(all, own).slice(1);
+  // If the cluster's own branch is deleted, `own` may be that of a successor which it has taken.
+  const isWritten = own !== undefined && [cluster, notes.writer].includes(writerOf(own) ?? '');
+  const ended = isWritten ? lineOf(all, own).slice(1) : [];
   return lineOf(all, parent).filter((branch) => branch === parent || !ended.includes(branch));
 }
 
@@ -143,11 +145,12 @@ async function closingsBy(
 ): Promise<Closings> {
   const { all, notes, parts, cluster } = forking;
   const atMs = Math.floor(parts.clock.calendar());
-  const acceptsLoss = survivedIn(notes)?.archive === 'given up';
+  const isGivenUp = survivedIn(notes)?.archive === 'given up';
   const { sinceMs } = must(startIn(notes), () => 'A cluster that closes branches has no start');
-  // The operator cannot have given up a branch that has begun after the recovery.
-  const isGivenUp = ({ manifest }: Branch): boolean =>
-    acceptsLoss && (manifest?.fork?.sinceMs ?? 0) <= sinceMs;
+  // The operator cannot have given up the branch of a cluster that has begun after the recovery.
+  const isLater = (branch: Branch): boolean =>
+    (branch.manifest?.fork?.sinceMs ?? 0) > sinceMs &&
+    !predecessorsIn(notes).includes(writerOf(branch) ?? '');
   const closings: Record<BranchId, Closing> = {};
   const close = (branch: Branch, isSettled: boolean, through = branch.newest): void => {
     const fate = isSettled
@@ -159,7 +162,7 @@ async function closingsBy(
     const isTaken = branch === taken?.branch && lastWritten(taken.branch.manifest) <= taken.through;
     if (isTaken) close(branch, isKept(taken, states), Math.max(branch.newest, taken.through));
     else if (await isContained(branch, forking, states)) close(branch, true);
-    else if (isGivenUp(branch)) close(branch, false);
+    else if (isGivenUp && !isLater(branch)) close(branch, false);
   }
   return closings;
 }
