@@ -258,11 +258,15 @@ export class BranchScene implements Surroundings {
     return isHalted;
   }
 
-  /** The branch that a clone shares with production, on a store without conditional uploads. */
+  /**
+   * The branch that a clone shares with production, on a store without conditional uploads. One of
+   * the two that has yet to upload may still go on in the other's branch.
+   */
   get #contestedBranch(): BranchId | null {
-    const { branch } = this.production;
-    const isShared = this.side?.branch === branch && !this.side.isRestored;
-    return isShared && this.world.plan.bucket.conditions !== 'obeys' ? branch : null;
+    const { production, side, world } = this;
+    if (side === null || side.isRestored || world.plan.bucket.conditions === 'obeys') return null;
+    if (side.branch === production.branch || !side.hasUploaded) return production.branch;
+    return production.hasUploaded ? null : side.branch;
   }
 
   /** Returns whether the change was made. Otherwise the cluster has halted. */
