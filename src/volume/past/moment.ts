@@ -90,11 +90,12 @@ export class MissingState extends QuorliteError {
   /** Whether the missing state is that of a later load, and not that at the position. */
   readonly isOfLoad: boolean;
 
-  constructor({ token, name, position, group, lack }: PastFile<PastGroup>) {
+  constructor(file: PastFile<PastGroup>) {
+    const { token, name, position, lack } = file;
     super('not-kept', about(name, lack ?? 'a part of its commits is missing'));
     this.token = token;
     this.position = position;
-    this.isOfLoad = group !== undefined && group.begins > position;
+    this.isOfLoad = isLoad(file);
   }
 }
 
@@ -145,6 +146,10 @@ export async function findFiles<G extends PastGroup>(
     const missing = wanted.find(({ index }) => index === null);
     throw new MissingState(must(missing, () => 'All positions are kept, and no cut is'));
   }
+  // A load follows all commits, so it makes no moment with only some of them.
+  const load = wanted.find(isLoad);
+  if (load !== undefined && cut.omitted.some(({ file, isBeyond }) => file.isWanted && !isBeyond))
+    throw new MissingState({ ...load, lack: 'a commit before its load is missing' });
   checkCertain(cut, metadata.point.index);
   const indexes = new Map(cut.included.map(({ file, index }) => [file, index]));
   const batch = redoIn(metadata.pages);
@@ -196,14 +201,16 @@ async function scanFiles<G extends PastGroup>(
   const scansAll = files.filter(({ isWanted }) => isWanted).length > 1;
   const isLoaded = (group: G): boolean =>
     loadedBy !== null && wasLoaded(group, metadata.group, loadedBy);
+  const groupsOf = (token: DatabaseToken): G[] =>
+    (groups.get(`${metadata.group.settings.volume}/${token}`) ?? []).toSorted(
+      (a, b) => a.begins - b.begins,
+    );
   const scanned: PastFile<G>[] = [];
   for (const file of files) {
     const { token, position } = file;
     let { isWanted } = file;
     if (position === null) throw new NotMovedIn();
-    const group = (groups.get(`${metadata.group.settings.volume}/${token}`) ?? [])
-      .toSorted((a, b) => a.begins - b.begins)
-      .findLast((one) => one.begins <= position || isLoaded(one));
+    const group = groupsOf(token).findLast((one) => one.begins <= position || isLoaded(one));
     let found = nothingKept('no database is kept');
     if (group !== undefined && (isWanted || scansAll))
       found = await past
@@ -214,7 +221,23 @@ async function scanFiles<G extends PastGroup>(
         });
     scanned.push({ ...file, ...found, isWanted, position, group });
   }
+  const hasCommits = scanned.some(({ commits }) => commits.some(({ isBeyond }) => !isBeyond));
+  if (!scansAll || !hasCommits) return scanned;
+  // The commits that a load has replaced have their places among those of the other files.
+  for (const load of scanned.filter(isLoad)) {
+    const file = { ...load, isWanted: false };
+    const group = groupsOf(file.token).findLast(({ begins }) => begins <= file.position);
+    const scan = group && past.scan(group, file.position, bounds);
+    const found = await scan?.catch((cause: unknown) => afterFailedScan(file, cause));
+    const replaced = { ...file, ...(found ?? nothingKept('no database is kept')), group };
+    scanned.push(replaced);
+  }
   return scanned;
+}
+
+/** Whether a file's group has replaced the one of its stored position. */
+function isLoad({ group, position }: PastFile<PastGroup>): boolean {
+  return group !== undefined && group.begins > position;
 }
 
 function afterFailedScan({ name, isWanted }: MetadataFile, cause: unknown): Scanned {

@@ -1,0 +1,47 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { MemoryDisk } from '../../base/disk/memory-disk.ts';
+import { LATEST } from '../../database/history/moment.ts';
+import { PageFile } from '../../database/history/page-file.ts';
+import { findFiles } from './moment.ts';
+
+const POSITION = 10;
+
+/** `numbers` are the labels of the group's commits after the stored position. */
+function groupOf(token, begins, numbers) {
+  return { settings: { volume: `shop/${token}` }, begins, namedMs: 1, endedMs: null, numbers };
+}
+
+/** The holder has died after some commits, and an operator has then loaded `orders.db`. */
+function filesAfterLoad({ orders, items }) {
+  const past = {
+    groups: [groupOf('orders', 0, orders), groupOf('orders', 100, []), groupOf('items', 0, items)],
+    scan: ({ numbers }, index) => {
+      const facts = { metadataIndex: 7, clockMs: 1, isBeyond: false, followsGap: false };
+      const commits = numbers.map((number, at) => ({ ...facts, number, index: index + at + 1 }));
+      return Promise.resolve({ index, startsLate: false, commits, lack: null });
+    },
+  };
+  const group = { settings: { volume: 'shop' }, begins: 0, endedMs: null };
+  const pages = new PageFile(new MemoryDisk(), '/pages');
+  const files = ['orders', 'items'].map((token) => ({
+    token,
+    name: `${token}.db`,
+    position: POSITION,
+    isWanted: true,
+  }));
+  const metadata = { group, pages, point: { index: 7, clockMs: 1 } };
+  return findFiles(metadata, past, { moment: LATEST, loadedBy: LATEST, files });
+}
+
+test('findFiles() keeps the commits of other files that precede a load', async () => {
+  const { files, lack } = await filesAfterLoad({ orders: [0, 2], items: [1, 3] });
+  assert.equal(files.get('orders').index, 100);
+  assert.equal(files.get('items').index, POSITION + 2);
+  assert.equal(lack, null);
+});
+
+test('findFiles() takes no load while a commit before it is missing', async () => {
+  await assert.rejects(filesAfterLoad({ orders: [0], items: [1, 3] }), { isOfLoad: true });
+});
