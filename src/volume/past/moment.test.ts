@@ -14,13 +14,18 @@ function groupOf(token, begins, numbers) {
 }
 
 /** The holder has died after some commits, and an operator has then loaded `orders.db`. */
-function filesAfterLoad({ orders, items }) {
+function filesAfterLoad({ orders, items, lack = null }) {
   const past = {
     groups: [groupOf('orders', 0, orders), groupOf('orders', 100, []), groupOf('items', 0, items)],
     scan: ({ numbers }, index) => {
       const facts = { metadataIndex: 7, clockMs: 1, isBeyond: false, followsGap: false };
       const commits = numbers.map((number, at) => ({ ...facts, number, index: index + at + 1 }));
-      return Promise.resolve({ index, startsLate: false, commits, lack: null });
+      return Promise.resolve({
+        index,
+        startsLate: false,
+        commits,
+        lack: numbers === orders ? lack : null,
+      });
     },
   };
   const group = { settings: { volume: 'shop' }, begins: 0, endedMs: null };
@@ -43,5 +48,13 @@ test('findFiles() keeps the commits of other files that precede a load', async (
 });
 
 test('findFiles() takes no load while a commit before it is missing', async () => {
-  await assert.rejects(filesAfterLoad({ orders: [0], items: [1, 3] }), { isOfLoad: true });
+  const { files, lack } = await filesAfterLoad({ orders: [0], items: [1, 3] });
+  assert.equal(files.get('orders').index, POSITION + 1);
+  assert.equal(files.get('items').index, POSITION + 1);
+  assert.match(lack, /before its load is missing/);
+});
+
+test('findFiles() lets no gap of a replaced group excuse a missing commit', async () => {
+  const { files } = await filesAfterLoad({ orders: [], items: [0, 2], lack: 'a gap' });
+  assert.equal(files.get('orders').index, POSITION);
 });

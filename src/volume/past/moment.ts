@@ -148,8 +148,10 @@ export async function findFiles<G extends PastGroup>(
   }
   // A load follows all commits, so it makes no moment with only some of them.
   const load = wanted.find(isLoad);
-  if (load !== undefined && cut.omitted.some(({ file, isBeyond }) => file.isWanted && !isBeyond))
-    throw new MissingState({ ...load, lack: 'a commit before its load is missing' });
+  if (load !== undefined && cut.omitted.some(({ file, isBeyond }) => file.isWanted && !isBeyond)) {
+    const earlier = await findFiles(metadata, past, { ...goal, loadedBy: null });
+    return { ...earlier, lack: about(load.name, 'a commit before its load is missing') };
+  }
   checkCertain(cut, metadata.point.index);
   const indexes = new Map(cut.included.map(({ file, index }) => [file, index]));
   const batch = redoIn(metadata.pages);
@@ -229,7 +231,8 @@ async function scanFiles<G extends PastGroup>(
     const group = groupsOf(file.token).findLast(({ begins }) => begins <= file.position);
     const scan = group && past.scan(group, file.position, bounds);
     const found = await scan?.catch((cause: unknown) => afterFailedScan(file, cause));
-    const replaced = { ...file, ...(found ?? nothingKept('no database is kept')), group };
+    // A gap in this group would excuse the missing commits of any other file.
+    const replaced = { ...file, commits: [], ...found, group, lack: null };
     scanned.push(replaced);
   }
   return scanned;
