@@ -13,10 +13,14 @@ function groupOf(token, begins, numbers) {
   return { settings: { volume: `shop/${token}` }, begins, namedMs: 1, endedMs: null, numbers };
 }
 
-/** The holder has died after some commits, and an operator has then loaded `orders.db`. */
+/**
+ * The holder has died after some commits, and an operator has then loaded `orders.db`. `orders` is
+ * null if the group that the load has replaced has expired.
+ */
 function filesAfterLoad({ orders, items, lack = null }) {
+  const replaced = orders === null ? [] : [groupOf('orders', 0, orders)];
   const past = {
-    groups: [groupOf('orders', 0, orders), groupOf('orders', 100, []), groupOf('items', 0, items)],
+    groups: [...replaced, groupOf('orders', 100, []), groupOf('items', 0, items)],
     scan: ({ numbers }, index) => {
       const facts = { metadataIndex: 7, clockMs: 1, isBeyond: false, followsGap: false };
       const commits = numbers.map((number, at) => ({ ...facts, number, index: index + at + 1 }));
@@ -47,14 +51,21 @@ test('findFiles() keeps the commits of other files that precede a load', async (
   assert.equal(lack, null);
 });
 
-test('findFiles() takes no load while a commit before it is missing', async () => {
-  const { files, lack } = await filesAfterLoad({ orders: [0], items: [1, 3] });
-  assert.equal(files.get('orders').index, POSITION + 1);
-  assert.equal(files.get('items').index, POSITION + 1);
-  assert.match(lack, /before its load is missing/);
+test('findFiles() gives no moment while a commit before a load is missing', async () => {
+  await assert.rejects(filesAfterLoad({ orders: [0], items: [1, 3] }), {
+    code: 'not-kept',
+    message: /before its load is missing/,
+    isOfLoad: true,
+  });
 });
 
 test('findFiles() lets no gap of a replaced group excuse a missing commit', async () => {
-  const { files } = await filesAfterLoad({ orders: [], items: [0, 2], lack: 'a gap' });
-  assert.equal(files.get('orders').index, POSITION);
+  const finding = filesAfterLoad({ orders: [], items: [0, 2], lack: 'a gap' });
+  await assert.rejects(finding, { code: 'not-kept', isOfLoad: true });
+});
+
+test('findFiles() takes a load whose replaced group has expired', async () => {
+  const { files } = await filesAfterLoad({ orders: null, items: [1, 3] });
+  assert.equal(files.get('orders').index, 100);
+  assert.equal(files.get('items').index, POSITION + 2);
 });

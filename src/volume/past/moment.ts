@@ -148,10 +148,8 @@ export async function findFiles<G extends PastGroup>(
   }
   // A load follows all commits, so it makes no moment with only some of them.
   const load = wanted.find(isLoad);
-  if (load !== undefined && cut.omitted.some(({ file, isBeyond }) => file.isWanted && !isBeyond)) {
-    const earlier = await findFiles(metadata, past, { ...goal, loadedBy: null });
-    return { ...earlier, lack: about(load.name, 'a commit before its load is missing') };
-  }
+  if (load !== undefined && cut.omitted.some(({ file, isBeyond }) => file.isWanted && !isBeyond))
+    throw new MissingState({ ...load, lack: 'a commit before its load is missing' });
   checkCertain(cut, metadata.point.index);
   const indexes = new Map(cut.included.map(({ file, index }) => [file, index]));
   const batch = redoIn(metadata.pages);
@@ -231,8 +229,10 @@ async function scanFiles<G extends PastGroup>(
     const group = groupsOf(file.token).findLast(({ begins }) => begins <= file.position);
     const scan = group && past.scan(group, file.position, bounds);
     const found = await scan?.catch((cause: unknown) => afterFailedScan(file, cause));
-    // A gap in this group would excuse the missing commits of any other file.
-    const replaced = { ...file, commits: [], ...found, group, lack: null };
+    // A gap in this group would excuse the missing commits of any other file. Once the group has
+    // expired, those have had time to arrive, and no moment before the load is left.
+    const lack = group === undefined ? 'no database is kept' : null;
+    const replaced = { ...file, commits: [], ...found, group, lack };
     scanned.push(replaced);
   }
   return scanned;
