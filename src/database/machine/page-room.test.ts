@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
+import { statSync } from 'node:fs';
 import { test } from 'node:test';
 
 import { must } from '../../base/pure/assert.ts';
-import { clock, madeGroup, type TestGroup, TestNode } from './group.suite.ts';
+import { clock, madeGroup, TestGroup, TestNode } from './group.suite.ts';
 import { PageRoom } from './page-room.ts';
 
 const MIB = 2 ** 20;
@@ -43,6 +44,25 @@ test('apply() goes back before a large transaction that does not fit, until ther
   assert.equal(apply(group, node), true);
   assert.equal(node.persist(), group.log.length);
   assert.deepEqual([node.value(COUNT), node.machine.digest], [24, group.leader.machine.digest]);
+});
+
+test('resume() waits until the first transaction of a database fits', (t) => {
+  const group = new TestGroup(1);
+  const node = new TestNode({ mayStayBehind: true, memoryBytes: 2 * MIB });
+  const room = must(node.machine.room, () => 'No room');
+  // The temporary file is on the real disk, so its size is subtracted here.
+  const spilledBytes = () =>
+    statSync(`${node.directory}/versions.tmp`, { throwIfNoEntry: false })?.size ?? 0;
+  let freeBytes = 40 * MIB;
+  t.mock.method(node.disk, 'freeBytes', () => freeBytes - spilledBytes());
+  group.write(['BEGIN', 'CREATE TABLE t (a INTEGER PRIMARY KEY, b)', LARGE, 'COMMIT']);
+  group.commit();
+  assert.equal(apply(group, node), false);
+  assert.equal(room.resume(), false);
+  freeBytes += room.lackingBytes;
+  assert.equal(room.resume(), true);
+  assert.equal(apply(group, node), true);
+  assert.equal(node.value(COUNT), 24);
 });
 
 test('apply() needs no room for a large transaction that is never committed', () => {

@@ -9,6 +9,8 @@ export const SMALL_TRANSACTION_BYTES = 16_777_216;
 export class ChangedPages {
   #newPages = 0;
   #oldPages = 0;
+  /** Whether the database had no page before the transaction. */
+  #isFirst = false;
 
   get count(): number {
     return this.#newPages + this.#oldPages;
@@ -20,19 +22,23 @@ export class ChangedPages {
     while (reader.next() && reader.skip()) {
       if (reader.isNew) this.#newPages++;
       else this.#oldPages++;
+      if (reader.isNew && reader.page === 1) this.#isFirst = true;
     }
   }
 
   clear(): void {
     this.#newPages = 0;
     this.#oldPages = 0;
+    this.#isFirst = false;
   }
 
   /**
    * What the pages take until their checkpoint has ended: a new page its place in `main.db`, and an
-   * old one a frame of the WAL. A page that leaves the memory goes to that room early.
+   * old one a frame of the WAL. A page that leaves the memory goes to that room early. An empty
+   * `main.db` takes no page before its checkpoint, so the first transaction needs both.
    */
   get diskBytes(): number {
-    return this.#newPages * PAGE_BYTES + this.#oldPages * FRAME_BYTES;
+    const frames = this.#isFirst ? this.count : this.#oldPages;
+    return this.#newPages * PAGE_BYTES + frames * FRAME_BYTES;
   }
 }
