@@ -33,6 +33,8 @@ type RecoverFlags = {
   readonly prefer?: Side;
   readonly preferByName?: Preference['byName'];
   readonly isDryRun?: boolean;
+  /** Whether `init` has set the machine up. The command then insists on reading its archive. */
+  readonly isInstalled?: boolean;
   /** Interrupts every attempt, each one so much later than the last. Default: some, at random. */
   readonly interruptionStepMs?: number | null;
   /** Gets each plan that the command prints. */
@@ -145,6 +147,7 @@ async function command(
     prefer,
     preferByName = [],
     isDryRun,
+    isInstalled = false,
     onPlan,
   }: RecoverFlags,
 ): Promise<string | null> {
@@ -156,6 +159,7 @@ async function command(
     const opened = archive && (await Archive.open(archive).catch(nullIf(isOperational)));
     const compared = opened && (await planWithArchive(survivor, planner, opened));
     const planned = compared?.planned ?? planner.alone;
+    const isRead = compared !== null && (compared.planned !== null || compared.isBeforeOwn);
     const decision = decideRecovery({
       ...survivor,
       successor: survivor.successor ?? compared?.successor ?? null,
@@ -163,7 +167,7 @@ async function command(
       comparison: planned.plan.comparison,
       preference,
       isArchiveGrowing: false,
-      isArchiveUnreadable: false,
+      isArchiveUnreadable: isInstalled && archive !== null && !isRead,
       earlier: planned.survived?.archive ?? 'optional',
       acceptsLoss: acceptsLoss || purpose === 'separate',
     });

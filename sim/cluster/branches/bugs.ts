@@ -71,7 +71,11 @@ export const BRANCH_BUGS: Readonly<Record<string, Bug>> = {
   'branches: a recovery takes the source of a restored cluster for a stranger': {
     story: 'branches/lagging-branch',
     edits: [
-      ['node/recovery/finish.ts', 'await isBeforeOwnBranch(parts, survived, reader)', 'false'],
+      [
+        'node/recovery/finish.ts',
+        'isBeforeOwnBranch(await readNotes(parts.table), survived, reader)',
+        'false',
+      ],
     ],
   },
   'branches: a recovery gives up a branch that has begun after it': {
@@ -207,6 +211,26 @@ export const BRANCH_BUGS: Readonly<Record<string, Bug>> = {
   'branches: the last write after a set-back gives way to the archive': {
     story: 'branches/one-write',
     edits: [['node/recovery/pasts.ts', 'passesEnd === true', 'true']],
+  },
+  'branches: what a branch borrows hides its later settings': {
+    story: 'branches/borrower-settings',
+    edits: [['node/recovery/compare.ts', 'reader.ownManifest', 'reader.manifest']],
+  },
+  'branches: damage to a lender gives its base, and is not named': {
+    story: 'branches/damaged-lender',
+    edits: [[`${FOLDER}/borrow.ts`, 'return found ?? {', 'return found ?? span.point ?? {']],
+  },
+  'branches: a lender expires before the volume has a moment': {
+    story: 'branches/due-lender',
+    edits: [[`${FOLDER}/upkeep.ts`, 'this.#options.behindSince() > this.#basedAt', 'true']],
+  },
+  "branches: a clone's second branch is the past of its original": {
+    story: 'branches/two-branch-clone',
+    edits: [[`${FOLDER}/fork.ts`, 'parting?.manifest', 'newest.manifest']],
+  },
+  'branches: --accept-loss counts from the first start': {
+    story: 'branches/drill-before-start',
+    edits: [[`${FOLDER}/fork.ts`, 'survivedIn(notes)?.givenUpMs ?? sinceMs', 'sinceMs']],
   },
   'branches: a header before a checkpoint counts as a write': {
     story: 'set-back/header',

@@ -4,10 +4,15 @@ import { must } from '../../../src/base/pure/assert.ts';
 import { QuorliteError } from '../../../src/base/pure/errors.ts';
 import type { GroupId } from '../../../src/base/pure/ids.ts';
 import { Backlogs } from '../../../src/cluster/archive/backlogs.ts';
+import { Archive } from '../../../src/cluster/archive/branches/archive.ts';
+import { NOTICE_TIMES } from '../../../src/cluster/archive/branches/notice.ts';
+import { openIn } from '../../../src/cluster/archive/branches/records.ts';
 import { groupOf } from '../../../src/cluster/archive/manifest.ts';
 import { Sources } from '../../../src/cluster/archive/sources.ts';
 import { metadataDatabaseOf } from '../../../src/cluster/catalog/names.ts';
+import { CHECK_MS } from '../bucket.ts';
 import { intercept } from '../intercept.ts';
+import { runRecover } from '../recover.ts';
 import { VOLUME } from './contents.ts';
 import { loseAndRestore, recover, startDrill, UPLOADED_MS } from './mishaps.ts';
 import type { BranchScene } from './scene.ts';
@@ -74,6 +79,21 @@ export async function outlastTheLender(scene: BranchScene): Promise<void> {
   await scene.settle();
 }
 
+/** The lender is due before the bases arrive, and must stay until the volume has a moment. */
+export async function lagBeyondRetention(scene: BranchScene): Promise<void> {
+  const { world } = scene;
+  await scene.write([VOLUME, VOLUME]);
+  await scene.settle();
+  scene.storage.fault = 'bases';
+  await loseAndRestore(scene);
+  await world.sleep(Number(world.plan.retentionMs) + NOTICE_TIMES.waitMs);
+  await loseWithoutMoment(scene, 4 * CHECK_MS);
+  await loseAndRestore(scene);
+  if (!scene.production.past.states.has(VOLUME))
+    world.violate('restored', 'the restored cluster leaves the volume out');
+  await scene.settle();
+}
+
 /**
  * A restored cluster erases a database, and is recovered, before its branch has begun. Its source
  * is no stranger, and has no writes that the cluster lacks.
@@ -85,6 +105,7 @@ export async function lagBeforeBranch(scene: BranchScene): Promise<void> {
   await loseAndRestore(scene);
   await scene.write(['main']);
   await scene.drop('stock', true);
+  scene.isInstalled = true;
   for (let left = scene.draw.between(1, 2); left > 0; left--)
     await recover(scene, 'nothing', 'nothing');
   await scene.settle();
@@ -107,6 +128,26 @@ export async function lagBehindDrill(scene: BranchScene): Promise<void> {
   await scene.settle();
 }
 
+/** The same, but the drill begins between the command and the node's first start. */
+export async function startAfterDrill(scene: BranchScene): Promise<void> {
+  const { production, storage, world } = scene;
+  await scene.write(['main']);
+  await scene.settle();
+  production.crash('power');
+  const flags = { purpose: 'replace', acceptsLoss: true, archive: storage.access() } as const;
+  world.violate('restored', await runRecover(world, production.first, flags));
+  const drill = await startDrill(scene);
+  await scene.write(['main'], drill);
+  await world.sleep(UPLOADED_MS);
+  scene.endSide();
+  await production.start();
+  await world.sleep(UPLOADED_MS);
+  if (!production.hasUploaded) world.violate('archive', 'the recovered node uploads nothing');
+  const { branches } = await Archive.open(storage.access());
+  if (!openIn(branches).some(({ id }) => id === drill.branch))
+    world.violate('archive', 'the branch of the drill is closed');
+}
+
 /** A survivor has erased a database that the archive still has. Its recovery has no loss. */
 export async function lagAfterErasure(scene: BranchScene): Promise<void> {
   await scene.write(['stock']);
@@ -120,8 +161,11 @@ export async function lagAfterErasure(scene: BranchScene): Promise<void> {
   await scene.settle();
 }
 
-/** Production must have no bases yet. It gets all, the SQLite file's last, and is switched off. */
-async function loseWithoutMoment(scene: BranchScene): Promise<void> {
+/**
+ * Production must have no bases yet. It gets all, the SQLite file's last, and is switched off
+ * `lagMs` later.
+ */
+async function loseWithoutMoment(scene: BranchScene, lagMs = 0): Promise<void> {
   const { storage, world } = scene;
   const file = groupNamed(scene, FILE);
   let isFileDue = false;
@@ -137,7 +181,7 @@ async function loseWithoutMoment(scene: BranchScene): Promise<void> {
   using _lag = withholdEntries(groupNamed(scene, metadataDatabaseOf(VOLUME)));
   await scene.write([VOLUME, VOLUME]);
   isFileDue = true;
-  await world.sleep(COPIED_MS);
+  await world.sleep(COPIED_MS + lagMs);
   scene.production.crash('power');
 }
 

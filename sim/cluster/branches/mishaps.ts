@@ -144,13 +144,14 @@ function makeClone(scene: BranchScene): Site {
 }
 
 async function tryToRecover(
-  { world, storage, production, interruptionStepMs }: BranchScene,
+  { world, storage, production, interruptionStepMs, isInstalled }: BranchScene,
   choice: RecoverChoice,
   branch: BranchId | null,
 ): Promise<string | null> {
   const refusal = await runRecover(world, production.first, {
     purpose: 'replace',
     interruptionStepMs,
+    isInstalled,
     acceptsLoss: choice === 'accept loss',
     archive: storage.fault === 'down' ? null : storage.access(branch),
     ...((choice === 'node' || choice === 'archive') && { prefer: choice }),

@@ -44,6 +44,8 @@ export class BranchScene implements Surroundings {
   side: Site | null = null;
   /** As in `runRecover`. */
   interruptionStepMs: number | null = null;
+  /** As in `runRecover`. */
+  isInstalled = false;
   #machines = 0;
 
   constructor(cluster: Cluster, size: number) {

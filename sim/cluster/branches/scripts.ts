@@ -22,7 +22,8 @@ import {
 import { type Mark, textOf } from './model.ts';
 import type { BranchScene } from './scene.ts';
 
-const ALL = ['main', PADDED, VOLUME];
+/** A small database, a large one and a volume. */
+export const ALL: readonly string[] = ['main', PADDED, VOLUME];
 
 /** The disks go back unseen, and the operator erases the only log that could show that. */
 export async function eraseTheProof(scene: BranchScene): Promise<void> {
@@ -275,25 +276,6 @@ export async function writeBeside(scene: BranchScene, kind: 'drill' | 'clone'): 
   await scene.expire();
 }
 
-/** A clone's branch is later than its original's. The original's successor must not continue it. */
-export async function outliveTheClone(scene: BranchScene): Promise<void> {
-  await archive(scene, ALL);
-  scene.storage.fault = 'down';
-  const clone = await startClone(scene);
-  await scene.write(['main'], clone);
-  clone.crash('power');
-  scene.side = null;
-  await archive(scene, ALL);
-  scene.side = clone;
-  await clone.start();
-  await archive(scene, []);
-  await scene.dismissAll();
-  await archive(scene, ALL);
-  const step = scene.draw.pick(['restore', 'restore', 'recover'] as const);
-  await (step === 'restore' ? loseAndRestore(scene) : recover(scene, 'nothing', 'nothing'));
-  await expectServing(scene);
-}
-
 /** Production restarts during a drill, and stops. A recovery keeps its data and its URL. */
 export async function restartInDrill(scene: BranchScene): Promise<void> {
   const { production, world } = scene;
@@ -480,7 +462,7 @@ export async function archive(scene: BranchScene, names: readonly string[]): Pro
 }
 
 /** Production must catch up and report what it lacks, and each time must be right. */
-async function expectServing(scene: BranchScene): Promise<void> {
+export async function expectServing(scene: BranchScene): Promise<void> {
   await archive(scene, []);
   await scene.judgeTimes(Infinity);
 }

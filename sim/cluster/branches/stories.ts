@@ -4,14 +4,18 @@ import { drawQuiet } from '../draw-plan.ts';
 import type { Plan } from '../plan.ts';
 import { type PlanChanges, type Story, variant } from '../story.ts';
 import { restartTheChain } from './chains.ts';
+import { outliveTheClone, outliveTwoBranches } from './clones.ts';
 import {
   lagAfterErasure,
   lagAfterRestore,
   lagBeforeBranch,
   lagBehindDrill,
   lagBetweenBases,
+  lagBeyondRetention,
   outlastTheLender,
+  startAfterDrill,
 } from './lags.ts';
+import { borrowBesideDamage, recoverBehindBorrower } from './lenders.ts';
 import { tellAtRandom } from './random.ts';
 import { BranchScene } from './scene.ts';
 import {
@@ -23,7 +27,6 @@ import {
   giveUpWithoutBases,
   interruptDeletion,
   loseAtOnce,
-  outliveTheClone,
   outliveTheDrop,
   outliveTheErasure,
   outliveTheSwap,
@@ -84,8 +87,12 @@ export const BRANCH_STORIES: readonly Story[] = [
   storyOf('lagging-file', { size: 1, tell: lagAfterRestore }, EXPIRING),
   storyOf('lagging-metadata', { size: 1, tell: lagBetweenBases }),
   storyOf('expired-lender', { size: 1, tell: outlastTheLender }, EXPIRING),
+  storyOf('due-lender', { size: 1, tell: lagBeyondRetention }, EXPIRING),
+  storyOf('damaged-lender', { size: 1, tell: borrowBesideDamage }),
+  storyOf('borrower-settings', { size: 1, tell: recoverBehindBorrower }),
   storyOf('lagging-branch', { size: 1, tell: lagBeforeBranch }),
   storyOf('later-drill', { size: 1, tell: lagBehindDrill }),
+  storyOf('drill-before-start', { size: 1, tell: startAfterDrill }),
   storyOf('lagging-erasure', { size: 1, tell: lagAfterErasure }),
   storyOf('no-room', { size: 1, tell: restoreWithoutRoom }),
   storyOf('lost-at-once', { size: 1, tell: loseAtOnce }),
@@ -96,6 +103,7 @@ export const BRANCH_STORIES: readonly Story[] = [
   storyOf('drill', { size: 1, tell: (scene) => writeBeside(scene, 'drill') }, EXPIRING),
   storyOf('clone', { size: 1, tell: (scene) => writeBeside(scene, 'clone') }, EXPIRING),
   storyOf('after-clone', { size: 1, tell: outliveTheClone }),
+  storyOf('two-branch-clone', { size: 1, tell: outliveTwoBranches }),
   storyOf('restart-in-drill', { size: 1, tell: restartInDrill }),
   storyOf('restarted-chain', { size: 3, tell: restartTheChain }),
   storyOf('older-gap', { size: 1, tell: startAfterOlderGap }),

@@ -34,6 +34,10 @@ export const SURVIVOR_BUGS: Readonly<Record<string, Bug>> = {
     story: 'survivor/one-database/forgotten-drop',
     edits: [['node/recovery/compare.ts', "this.#node.laterCatalog === 'node'", 'false']],
   },
+  "survivor: another past's drop takes a left-out volume": {
+    story: 'survivor/two-pasts/left-out',
+    edits: [['node/recovery/compare.ts', 'rival?.remains', 'undefined']],
+  },
   'survivor: a sleeping log of the same length is the same': {
     story: 'survivor/one-database/same-length',
     edits: [

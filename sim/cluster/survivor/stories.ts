@@ -15,7 +15,7 @@ import { type Story, variant } from '../story.ts';
 import { setUp } from '../work.ts';
 import { tellOneDatabase, type TwoPasts } from './one-database.ts';
 import { tellSameNames } from './same-names.ts';
-import { SHORT_RETENTION_MS, tellSameNumbers, tellTwoPasts } from './two-pasts.ts';
+import { SHORT_RETENTION_MS, tellLeftOutDrop, tellSameNumbers, tellTwoPasts } from './two-pasts.ts';
 
 const ARCHIVED: Partial<Plan> = {
   roles: voters(3),
@@ -87,6 +87,8 @@ export const SURVIVOR_STORIES: readonly Story[] = [
     TWO_PASTS,
   ),
   storyOf('survivor/two-pasts/same-numbers', tellSameNumbers, TWO_PASTS),
+  storyOf('survivor/two-pasts/left-out', (scene) => tellLeftOutDrop(scene, 'two'), TWO_PASTS),
+  storyOf('survivor/left-out-drop', (scene) => tellLeftOutDrop(scene, 'one'), TWO_PASTS),
   ...(['node', 'archive'] as const).map((prefer) =>
     storyOf(`survivor/same-names/${prefer}`, (scene) => tellSameNames(scene, prefer), TWO_PASTS),
   ),

@@ -3,6 +3,8 @@
  * `recover` must ask which past continues, and keep the other one under another name.
  */
 
+import { beginLeftOut } from '../../../src/cluster/catalog/left-out.ts';
+import { metadataDatabaseOf } from '../../../src/cluster/catalog/names.ts';
 import type { Side } from '../../../src/cluster/databases/recovery-plan.ts';
 import { writeImage } from '../../common/disk-image.ts';
 import { type AttachScene, valueOf } from '../attach/scene.ts';
@@ -87,6 +89,54 @@ export async function tellSameNumbers(scene: AttachScene): Promise<void> {
       const found = await readFiles(volumes, `files${past}`);
       expectState(scene, `files${past}`, { found, expected: firstFolder() });
     }
+  });
+}
+
+/**
+ * The archive has the drop of a volume that is left out on the node. If the node has written the
+ * volume in another past, the command must ask, and the node's files must be there to accept.
+ */
+export async function tellLeftOutDrop(scene: AttachScene, pasts: 'one' | 'two'): Promise<void> {
+  const { cluster, world, draw } = scene;
+  const survivor = draw.pick(scene.hosts);
+  const subjects = new Subjects(scene, survivor, new RecoveryModel(SUBJECTS));
+  world.isWorking = false;
+  await subjects.step('shop');
+  await subjects.step('orders');
+  const common = await write(scene, subjects);
+  await setBackAfter(scene, async () => {
+    valueOf(await scene.ask(survivor, 'drop', ({ management }) => management.drop('shop', true)));
+    await scene.pause(ARCHIVED_MS);
+  });
+  const own = pasts === 'two' ? await write(scene, subjects) : common;
+  // The mark stands for damage to one of the volume's files.
+  await scene.insist(survivor, 'mark the volume', () => {
+    const { operations, table } = scene.partsOf(survivor);
+    const { id } = operations.get(metadataDatabaseOf('shop')).record;
+    return table.change(beginLeftOut(id, 'beginning'), 5000);
+  });
+  await scene.pause(ARCHIVED_MS);
+  cluster.lose(survivor);
+  cluster.bucket.isDown = false;
+  const flags = { purpose: 'replace', acceptsLoss: false, archive: cluster.bucket.access } as const;
+  const refusal = await runRecover(world, survivor, flags);
+  if ((refusal?.includes('diverged in shop') === true) !== (pasts === 'two'))
+    world.violate('restored', `with ${pasts} past, the command says: ${refusal}`);
+  const prefer = pasts === 'two' ? draw.pick(['node', 'node', 'archive'] as const) : 'archive';
+  if (refusal !== null)
+    world.violate('restored', await runRecover(world, survivor, { ...flags, prefer }));
+  survivor.start();
+  await interruptStart(world, survivor);
+  await scene.insist(survivor, 'read the volume', async ({ node }) => {
+    const { volumes } = await node.application.share();
+    const { losses } = scene.partsOf(survivor).losses;
+    const isTold = losses.some(({ message }) => message.includes('volume shop '));
+    if (isTold !== (pasts === 'two'))
+      world.violate('reports', `with ${pasts} past, the losses are ${JSON.stringify(losses)}`);
+    const state = volumes.management.list().find(({ volume }) => volume === 'shop')?.state;
+    if (state === 'left-out') await volumes.management.accept('shop');
+    const found = state === undefined ? null : await readFiles(volumes, 'shop');
+    expectState(scene, 'shop', { found, expected: prefer === 'node' ? own.shop : null });
   });
 }
 

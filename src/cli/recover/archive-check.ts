@@ -19,6 +19,8 @@ import type { RecoverOptions } from './options.ts';
 /** `writtenMs` is the archive's last write. `successor` has replaced the node's cluster. */
 export type ArchiveCheck =
   | { readonly kind: 'none' }
+  /** The archive has only the cluster that the node's has replaced. */
+  | { readonly kind: 'predecessor'; readonly url: string }
   | {
       readonly kind: 'unchecked';
       readonly url: string;
@@ -66,8 +68,10 @@ export async function checkArchive(
     const access = { store, keys, url: given };
     const commandFor = (chosen: string): string => sh`--archive ${chosen}`;
     const opened = await readingArchive(access, () => Archive.open(access, commandFor));
-    const { branch, reader, planned, successor } = await planWithArchive(survivor, planner, opened);
+    const plan = await planWithArchive(survivor, planner, opened);
+    const { branch, reader, planned, successor } = plan;
     const { manifest, damage, newest } = reader;
+    if (planned === null && plan.isBeforeOwn) return { kind: 'predecessor', url };
     if (planned === null) {
       const reason = `The node does not know its writer, the cluster ${manifest.cluster}`;
       return { kind: 'unchecked', url, reason, successor };

@@ -139,7 +139,7 @@ function checkNames({ byName }: Preference, { own, comparison }: RecoveryPlan): 
 }
 
 function successorIn(archive: ArchiveCheck): ClusterId | null {
-  return archive.kind === 'none' ? null : (archive.successor ?? null);
+  return 'successor' in archive ? (archive.successor ?? null) : null;
 }
 
 const IS_CLONE =

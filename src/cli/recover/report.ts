@@ -160,7 +160,7 @@ function sourceLines(found: Found): string[] {
     ...others.map((other) => [other.id, ...cellsOf(other, found)]),
   ];
   if (archive.kind === 'compared') rows.push(['archive', timeText(archive.writtenMs), archive.url]);
-  if (archive.kind === 'unchecked') rows.push(['archive', '-', archive.url]);
+  else if (archive.kind !== 'none') rows.push(['archive', '-', archive.url]);
   return columnLines(rows);
 }
 
@@ -187,8 +187,11 @@ function cellsOf(other: OtherMember, { own, databases }: Found): [time: string, 
   }
 }
 
+const NOT_UPLOADED = 'This cluster has not uploaded yet, so the archive has only the one before it';
+
 function archiveText(archive: ArchiveCheck): string {
   if (archive.kind === 'none') return '';
+  if (archive.kind === 'predecessor') return `\n\n${NOT_UPLOADED}.`;
   if (archive.kind === 'unchecked')
     return `\n\nThe archive was NOT COMPARED with this node. ${visible(archive.reason)}.
 To compare them now, give the node's --archive and --archive-key.`;
@@ -237,6 +240,7 @@ function lossLines(found: Found, use: ArchiveUse): string[] {
 
 function archiveDocument(archive: ArchiveCheck): object | null {
   if (archive.kind === 'none') return null;
+  if (archive.kind === 'predecessor') return { url: archive.url, error: NOT_UPLOADED };
   if (archive.kind === 'unchecked') return { url: archive.url, error: archive.reason };
   const newer = archive.planned.newer.map(({ kind, name, timeMs }) => ({
     name,

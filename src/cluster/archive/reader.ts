@@ -91,6 +91,11 @@ export class Reader {
     return reader;
   }
 
+  /** `manifest` as the branch has stored it. Only this one fits the marks of a catalog. */
+  get ownManifest(): Manifest {
+    return { ...this.manifest, databases: this.borrowing?.ownRows ?? this.manifest.databases };
+  }
+
   /** Whether `damage` hides more than the newest log object. */
   get hidesObjects(): boolean {
     return this.damage !== null && this.newest > this.manifest.number + 1;

@@ -116,7 +116,8 @@ export class ArchiveWriter {
     this.#blobs = new ArchiveBlobUpkeep(shared, log);
     this.#backlogs = new Backlogs(shared, log.manifest, this.#blobs);
     this.#checks = new Checks(shared, taken, options);
-    const times = { checkMs, waitMs: notice.waitMs, isOld: this.#isOld };
+    const behindSince = (): number => this.behindSince;
+    const times = { checkMs, waitMs: notice.waitMs, isOld: this.#isOld, behindSince };
     this.#branches = new BranchUpkeep(shared, log, { archive, cluster, id, branches, ...times });
     const folder = storeOfBranch(archive.store, id);
     this.#notices = new NoticeWatch(this.#branches.scope, log, { store: folder, ...notice });

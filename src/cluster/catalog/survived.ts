@@ -58,6 +58,8 @@ export interface Survived {
   readonly catalogMs: number;
   readonly usersHash: string;
   readonly archive: ArchiveUse;
+  /** When the operator last gave the archive up. Release 0.8 has not written this. */
+  readonly givenUpMs?: number;
   /** The archive's last log object when the node took its changes, or null if it has not. */
   readonly takenThrough: number | null;
   /** The branch that the node was compared with. Absent if there was none, or only the first. */

@@ -67,6 +67,8 @@ export interface OwnSubject extends Subject {
   readonly state: ConsistentState | 'not received' | 'unusable' | 'unfinished';
   /** Set if the first start takes back a decided restore of the volume, for lack of its copies. */
   readonly losesRestore?: true;
+  /** Set for a volume that is left out: where the logs of its usable databases end. */
+  readonly remains?: readonly (GroupState & LogPoint)[];
 }
 
 /** One of two pasts. */

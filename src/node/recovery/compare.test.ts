@@ -37,7 +37,7 @@ async function planFor({ archived, follows, volume, recoveredAt = 10 }: Case): P
   const own = volume === undefined ? [ownSubject('database', 'a', 2)] : [];
   const log = { name: 'a', lineage: 2, hasCopy: true, clockMs: 1, digest: 'end' };
   const comparison = await compareWithArchive({
-    archive: { reader: { manifest } } as unknown as ArchiveSource,
+    archive: { reader: { manifest, ownManifest: manifest } } as unknown as ArchiveSource,
     survived: {
       cluster: 'c',
       logs: { 2: { ...log, index: recoveredAt } },

@@ -30,7 +30,7 @@ import { type ArchivedMoment, momentFromArchive } from '../../volume/past/from-a
 import type { FileState } from '../../volume/past/moment.ts';
 import { settingsToTake } from './archived-catalog.ts';
 import { takeOtherName, withNamesakesPaired } from './names.ts';
-import { hasAllCommits, hasGoneOn, type Pasts, pastsOf } from './pasts.ts';
+import { hasAllCommits, hasGoneOn, type Pasts, pastsOf, pastsOfRemains } from './pasts.ts';
 import { lineageInArchive, strangersIn, withStrangersApart } from './strangers.ts';
 
 /** What is compared. */
@@ -79,7 +79,7 @@ class Comparer {
 
   constructor(sides: Sides) {
     const { archive, survived, found, hasState } = sides;
-    const laterCatalog = laterCatalogOf(archive.reader.manifest, survived, found);
+    const laterCatalog = laterCatalogOf(archive.reader.ownManifest, survived, found);
     const archived = Object.values(archive.reader.manifest.databases);
     this.#sides = sides;
     this.#node = { survived, hasState, laterCatalog };
@@ -154,9 +154,14 @@ class Comparer {
     const hasDropped = rival === undefined && this.#node.laterCatalog === 'node';
     let pasts: Pasts = lineage === subject.lineage && !hasDropped ? 'one' : 'two';
     if (own !== null && pasts === 'one') pasts = await this.#pastsOf(own, offer);
+    // A consistent state of the archive is better than a left-out volume, but a drop may not be.
+    const remains = change === 'drop' ? rival?.remains : undefined;
+    if (remains !== undefined && pasts === 'one')
+      pasts = await pastsOfRemains(this.#sides.archive.reader, this.#node.survived, remains);
+    const hasOwnPast = own !== null || hasDropped || remains !== undefined;
     const lineages = { lineage, archivedLineage: subject.lineage };
     const choice = { ...subject, ...lineages, change, clockMs, states, warning };
-    if ((own === null && !hasDropped) || pasts === 'one') {
+    if (!hasOwnPast || pasts === 'one') {
       const isLater = own === null || offer.follows(own);
       return isLater ? { ...choice, otherPast: null, source: 'archive' } : null;
     }

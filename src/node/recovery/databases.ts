@@ -49,9 +49,10 @@ export async function noteMissedPeriods(
     ...comparison.choices.flatMap((one) => (one.source === 'node' ? one.lineage : [])),
     ...comparison.strangers,
   ]);
-  const missed = missedBy(survived, reader.manifest).filter(
-    ([id]) => !kept.has(survived.logs[id]?.lineage ?? id),
-  );
+  // Only the branch's own rows say when a group has ended, and only borrowed ones have its writes.
+  const missed = [reader.ownManifest, reader.manifest]
+    .flatMap((manifest) => missedBy(survived, manifest))
+    .filter(([id]) => !kept.has(survived.logs[id]?.lineage ?? id));
   await parts.table.change(beginLostPeriods(missed), STEP_MS);
 }
 

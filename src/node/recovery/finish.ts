@@ -9,7 +9,6 @@ import { hasCode, messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { restoreWhenRoom } from '../../base/system/restore-room.ts';
 import { Archive } from '../../cluster/archive/branches/archive.ts';
-import { predecessorsIn } from '../../cluster/archive/branches/choice.ts';
 import { ROOT } from '../../cluster/archive/branches/records.ts';
 import { hasTakenAll } from '../../cluster/archive/branches/taken.ts';
 import { openGroupsIn } from '../../cluster/archive/catalog-changes.ts';
@@ -33,6 +32,7 @@ import { makePages } from '../../cluster/history/local-history.ts';
 import { timeText } from '../../database/history/moment.ts';
 import { type Ancestry, ancestryOf } from '../../database/state/runs.ts';
 import { isLost } from '../../volume/past/lost-files.ts';
+import { isBeforeOwnBranch } from './archive-plan.ts';
 import { takeCatalog } from './archived-catalog.ts';
 import { compareWithArchive } from './compare.ts';
 import { branchesToCompare, isOfBranch } from './compared-branch.ts';
@@ -102,7 +102,7 @@ async function openCompared(
     const { reader, branch } = await readingArchive(access, () =>
       readBranch(parts, access, survived),
     );
-    if (await isBeforeOwnBranch(parts, survived, reader)) return null;
+    if (isBeforeOwnBranch(await readNotes(parts.table), survived, reader)) return null;
     if (reader.manifest.cluster !== survived.cluster)
       throw new QuorliteError(
         'wrong-cluster',
@@ -132,19 +132,6 @@ async function openCompared(
     throw new QuorliteError('configuration', `${undecided}, in a repeated quorlite recover`);
   if (archive.comparison !== parts.plan.comparison) keepComparison(parts, archive);
   return archive;
-}
-
-/**
- * Whether the archive has only a predecessor of a cluster that has never written it. The next
- * writer reports any writes of that predecessor which the cluster lacks.
- */
-async function isBeforeOwnBranch(
-  { table }: RecoveryParts,
-  { cluster, isPresumed }: Survived,
-  { manifest: { cluster: writer } }: Reader,
-): Promise<boolean> {
-  if (isPresumed !== true || writer === null || writer === cluster) return false;
-  return predecessorsIn(await readNotes(table)).includes(writer);
 }
 
 /** Reads the branch that the command has compared, or else the cluster's own. */

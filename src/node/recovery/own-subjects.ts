@@ -11,6 +11,7 @@ import type { DatabaseRecord } from '../../cluster/catalog/records.ts';
 import { volumeOf } from '../../cluster/catalog/volume-rules.ts';
 import type {
   ConsistentState,
+  GroupState,
   LogPoint,
   OwnState,
   OwnSubject,
@@ -40,10 +41,13 @@ export async function findOwnSubjects(kept: KeptGroups): Promise<OwnSubject[]> {
     const { id: group, lineage, settings } = record;
     const volume = metadataVolumeOf(settings);
     if (volume !== null) {
-      const state = await finder.ofVolume(record, byVolume.get(volume) ?? []);
+      const groups = byVolume.get(volume) ?? [];
+      const state = await finder.ofVolume(record, groups);
+      const isLeftOut = state === 'unusable' || state === 'not received';
+      const remains = isLeftOut && { remains: await finder.endsOf(groups) };
       const losesRestore = kept.unreplaced.has(group);
       const subject = { kind: 'volume', name: volume, lineage, group, state } as const;
-      subjects.push({ ...subject, ...(losesRestore && { losesRestore }) });
+      subjects.push({ ...subject, ...remains, ...(losesRestore && { losesRestore }) });
     } else if (settings.volume === undefined) {
       const state = await finder.ofDatabase(record, byLineage.get(lineage) ?? []);
       subjects.push({ kind: 'database', name: String(record.name), lineage, group, state });
@@ -125,6 +129,18 @@ class SubjectFinder {
     for (let found = await search.newest(); found !== null; found = await search.newest())
       if (await this.#copyEarlier(found)) return this.#stateOf(found);
     return this.#lackOf(metadata, records);
+  }
+
+  /** Returns where the logs of the living groups end, if the node has a state of them. */
+  async endsOf(records: readonly DatabaseRecord[]): Promise<(GroupState & LogPoint)[]> {
+    const ends: (GroupState & LogPoint)[] = [];
+    for (const record of records.filter(({ endedMs }) => endedMs === null)) {
+      using opened = await this.#kept.open(record);
+      const line = opened.lines.find(({ isLiving }) => isLiving);
+      if (line === undefined || line.last < Math.max(1, record.begins)) continue;
+      ends.push({ group: record.id, ...this.#endOf({ record, line, index: line.last }) });
+    }
+    return ends;
   }
 
   #lackOf(metadata: DatabaseRecord, records: readonly DatabaseRecord[]): OwnSubject['state'] {

@@ -79,20 +79,33 @@ export async function hasAllCommits(
   { cluster }: Survived,
   { own, offered }: { readonly own: ConsistentState; readonly offered: readonly GroupState[] },
 ): Promise<boolean> {
-  const { databases } = reader.manifest;
   for (const { group, unstoredCommit: commit } of own.states) {
     if (commit === undefined) continue;
     // The archive's last complete moment may end before a commit that its log has.
     if (offered.some((state) => state.group === group && state.index < commit.index)) return false;
-    // A successor has the file under another number.
-    if (Object.values(databases).some((row) => listsRun(row, commit))) continue;
-    const key = keyOf(cluster, group);
-    const archived = databases[key];
-    if (archived === undefined) return false;
-    const passes = await passesThrough(reader, { key, archived }, commit).catch(nullIf('corrupt'));
-    if (passes !== true) return false;
+    if (!(await hasPoint(reader, keyOf(cluster, group), commit))) return false;
   }
   return true;
+}
+
+/** Compares the logs of a volume that is left out. @throws {QuorliteError} `disk` */
+export async function pastsOfRemains(
+  reader: Reader,
+  { cluster }: Survived,
+  remains: readonly (GroupState & LogPoint)[],
+): Promise<Pasts> {
+  for (const end of remains)
+    if (!(await hasPoint(reader, keyOf(cluster, end.group), end))) return 'two';
+  return 'one';
+}
+
+async function hasPoint(reader: Reader, key: string, point: LogPoint): Promise<boolean> {
+  const { databases } = reader.manifest;
+  // A successor has the database under another number.
+  if (Object.values(databases).some((row) => listsRun(row, point))) return true;
+  const archived = databases[key];
+  if (archived === undefined) return false;
+  return (await passesThrough(reader, { key, archived }, point).catch(nullIf('corrupt'))) === true;
 }
 
 async function passesThrough(reader: Reader, log: ArchivedLog, state: LogPoint): Promise<boolean> {

@@ -83,7 +83,9 @@ function chosenLineOf(choice: ArchiveChoice, own: PlanLine | null): PlanLine {
   const { kind, name, change, source, otherPast, states, warning } = choice;
   const time = timeOf(choice.clockMs);
   const until = own?.time ?? 'its first write';
-  const ofNode = own === null ? "the node's drop" : `the node's data until ${until}`;
+  const isLeftOut = own?.outcome === 'left out' || own?.outcome === 'unproven';
+  const data = isLeftOut ? "the node's left-out files" : `the node's data until ${until}`;
+  const ofNode = own === null ? "the node's drop" : data;
   const ofArchive = `the archive's ${change === 'drop' ? 'drop at' : 'data until'} ${time}`;
   const kept = `, kept as ${otherPast}`;
   if (source === 'undecided')
@@ -100,7 +102,7 @@ function chosenLineOf(choice: ArchiveChoice, own: PlanLine | null): PlanLine {
     return { ...line, givenUp: [...line.givenUp, ofArchive + (change === 'drop' ? '' : kept)] };
   }
   const givenUp = [
-    ...(otherPast === null ? [] : [ofNode + (own === null ? '' : kept)]),
+    ...(otherPast === null ? [] : [ofNode + (own === null || isLeftOut ? '' : kept)]),
     ...(warning === null ? [] : ['later changes, which the archive has only in part']),
   ];
   return {

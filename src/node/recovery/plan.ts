@@ -75,7 +75,7 @@ export async function plannerFor(survivor: Survivor, request: PlanRequest): Prom
     const takenThrough = isSame ? known.takenThrough : null;
     const survived = { ...known, cluster, branch, takenThrough, isPresumed: false };
     if (acceptsLoss || survived.archive === 'given up') {
-      const laterCatalog = laterCatalogOf(manifest, survived, found);
+      const laterCatalog = laterCatalogOf(reader.ownManifest, survived, found);
       return {
         plan,
         survived,
@@ -107,7 +107,8 @@ export function usePlan(
   { plan, survived }: Planned,
   archive: ArchiveUse,
 ): void {
-  survivor.usePlan(plan, survived && { ...survived, archive });
+  const givenUp = plan.keepsUnproven && { givenUpMs: survivor.ports.clock.calendar() };
+  survivor.usePlan(plan, survived && { ...survived, archive, ...givenUp });
 }
 
 /** Adds a plan to a recovery whose command has made none. Call it before the node starts. */

@@ -195,17 +195,21 @@ async function contentOf(
   };
 }
 
-/** Reads the entry at which the fork leaves a span. After damage, the span ends with its base. */
+/**
+ * Reads the entry at which the fork leaves a span. If that is damaged, the end has the digest of no
+ * state, so that a reader of the span meets the damage and names it.
+ */
 async function endWithin({ reader, key, index }: Offer, span: Span): Promise<End> {
-  const find = async (): Promise<End | null> => {
+  const find = async (): Promise<End> => {
     for await (const block of reader.blocks(key, span, index - 1)) {
       const data = entriesOf(block).find((entry) => entry.index === index)?.data;
       const entry = data === undefined ? null : decodeEntry(data);
       if (data !== undefined && entry !== null && entry !== 'newer')
         return { index, digest: digestOf(data), clockMs: entry.clockMs };
     }
-    return null;
+    return span.point;
   };
-  const found = index === span.point.index ? null : await find().catch(nullIf('corrupt'));
-  return found ?? span.point;
+  if (index === span.point.index) return span.point;
+  const found = await find().catch(nullIf('corrupt'));
+  return found ?? { index, digest: '', clockMs: span.point.clockMs };
 }

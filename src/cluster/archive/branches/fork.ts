@@ -104,13 +104,15 @@ function passedBranches(
 }
 
 /**
- * Returns the newest of one cluster's branches, unless the taken one has gone on beside that. The
- * two are then those of a clone and its original, and the operator has chosen between them.
+ * Returns the newest of one cluster's branches, unless the taken one has gone on beside its line.
+ * The two are then those of a clone and its original, and the operator has chosen between them.
  */
 function lastServing(written: readonly Branch[], taken: Taken | null): Branch | undefined {
   const newest = written.at(-1);
-  if (taken === null || !written.includes(taken.branch)) return newest;
-  const sinceMs = newest?.manifest?.fork?.sinceMs ?? 0;
+  if (newest === undefined || taken === null || !written.includes(taken.branch)) return newest;
+  const shared = lineOf(written, taken.branch);
+  const parting = lineOf(written, newest).findLast((branch) => !shared.includes(branch));
+  const sinceMs = parting?.manifest?.fork?.sinceMs ?? 0;
   return taken.branch.manifest.timeMs > sinceMs ? taken.branch : newest;
 }
 
@@ -147,9 +149,10 @@ async function closingsBy(
   const atMs = Math.floor(parts.clock.calendar());
   const isGivenUp = survivedIn(notes)?.archive === 'given up';
   const { sinceMs } = must(startIn(notes), () => 'A cluster that closes branches has no start');
-  // The operator cannot have given up the branch of a cluster that has begun after the recovery.
+  const givenUpMs = survivedIn(notes)?.givenUpMs ?? sinceMs;
+  // The operator cannot have given up the branch of a cluster that has begun after the command.
   const isLater = (branch: Branch): boolean =>
-    (branch.manifest?.fork?.sinceMs ?? 0) > sinceMs &&
+    (branch.manifest?.fork?.sinceMs ?? 0) > givenUpMs &&
     !predecessorsIn(notes).includes(writerOf(branch) ?? '');
   const closings: Record<BranchId, Closing> = {};
   const close = (branch: Branch, isSettled: boolean, through = branch.newest): void => {

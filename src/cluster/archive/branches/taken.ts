@@ -1,7 +1,7 @@
 /** Says what a restore or a recovery has got of a branch. Nothing here does I/O. */
 
 import type { Ancestry } from '../../../database/state/runs.ts';
-import type { Notes } from '../../catalog/archive-notes.ts';
+import { type Notes, restoreLossesIn } from '../../catalog/archive-notes.ts';
 import { type Survived, survivedIn } from '../../catalog/survived.ts';
 import type { Comparison } from '../../databases/recovery-plan.ts';
 import type { Manifest } from '../manifest.ts';
@@ -16,7 +16,7 @@ export interface Taken {
   readonly through: number;
   /** Whether the cluster has got all that a restore of it gives. */
   readonly isWhole: boolean;
-  /** Whether it has taken the last state, with what the branch borrows. */
+  /** Whether it has taken the last state, with what the branch borrows, and has met no damage. */
   readonly isLatest: boolean;
 }
 
@@ -29,7 +29,8 @@ export function takenBy(all: readonly Branch[], notes: Notes): Taken | null {
   const branch = all.filter(isReadable).find((one) => one.id === id);
   if (branch === undefined || through === null || writerOf(branch) !== notes.cluster) return null;
   const isWhole = isRestored ? notes.whole === 'true' : survived?.hasTakenAll === true;
-  const isLatest = isRestored ? Number(notes.at ?? Infinity) === Infinity : isWhole;
+  const isIntact = restoreLossesIn(notes, 0).length === 0;
+  const isLatest = isRestored ? Number(notes.at ?? Infinity) === Infinity && isIntact : isWhole;
   return { branch, through, isWhole, isLatest };
 }
 
@@ -38,7 +39,8 @@ export function takenBy(all: readonly Branch[], notes: Notes): Taken | null {
  * entries of a volume may belong to no complete moment, so a whole restore may leave them out.
  */
 export function isKept({ branch, isWhole, isLatest }: Taken, states: KnownStates): boolean {
-  if (!isLatest && !containsBorrowed(branch.manifest, states)) return false;
+  const hasBorrowed = isLatest ? continuesBorrowed : containsBorrowed;
+  if (!hasBorrowed(branch.manifest, states)) return false;
   const isKnown = (state: Ancestry, kind: ExclusiveWrites['kind']): boolean =>
     isWhole && kind === 'volume' ? states.continue(state) : states.contain(state);
   return branch.reader.damage === null && writesOnlyIn(branch.manifest, isKnown).length === 0;
@@ -51,6 +53,16 @@ export function isKept({ branch, isWhole, isLatest }: Taken, states: KnownStates
 export function containsBorrowed(manifest: Manifest, states: KnownStates): boolean {
   const rows = subjectsWithoutBase(manifest).flat();
   return rows.every(([, { inherited = [] }]) => states.contain(inherited));
+}
+
+/**
+ * Whether the cluster has some state of each such database or volume. Its lender may lack the last
+ * entries, but one that could not be read has given nothing.
+ */
+function continuesBorrowed(manifest: Manifest, states: KnownStates): boolean {
+  return subjectsWithoutBase(manifest).every((rows) =>
+    rows.some(([, { inherited }]) => inherited !== undefined && states.continue(inherited)),
+  );
 }
 
 /**

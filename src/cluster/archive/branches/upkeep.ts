@@ -52,6 +52,8 @@ export interface BranchUpkeepOptions {
   readonly waitMs: number;
   /** Whether a stamp is before the retention. */
   readonly isOld: (stampMs: number) => boolean;
+  /** Since when the writer's branch has lacked something, by the monotonic clock, or Infinity. */
+  readonly behindSince: () => number;
 }
 
 /** Reads the other branches regularly, until `scope` stops. */
@@ -66,6 +68,8 @@ export class BranchUpkeep {
   /** The closings that `turn` must add before their branches are deleted. */
   #expired: Closings = {};
   #others: readonly Branch[];
+  /** When the writer's branch was first seen with all bases, by the monotonic clock. */
+  #basedAt: number | null = null;
   /** The branches and the losses on which `turn` has last acted. */
   #handled: { readonly others: readonly Branch[]; readonly losses: string } | null = null;
 
@@ -241,11 +245,13 @@ export class BranchUpkeep {
     const nowMs = this.#shared.parts.clock.calendar();
     const all = this.#all;
     const toRekey = branchesToRekey(all, cluster, nowMs - waitMs);
+    const hasMoments = this.#hasMoments();
     const mayBorrow = (one: BranchFacts): boolean => {
       if (isSettled(all, one) || one.manifest === null) return false;
       if (subjectsWithoutBase(one.manifest).length > 0) return true;
+      if (one.id === id && hasMoments) return false;
       // The writer of another branch may have been lost before a volume had a complete moment.
-      return one.id !== id && inheritsVolume(Object.values(one.manifest.databases));
+      return inheritsVolume(Object.values(one.manifest.databases));
     };
     for (const branch of this.#others) {
       const closing = this.#closingOf(branch);
@@ -263,6 +269,16 @@ export class BranchUpkeep {
       if (isDue && !all.some(mayBorrow))
         this.#expired = { ...this.#expired, [branch.id]: { ...closing, isExpired: true } };
     }
+  }
+
+  /**
+   * Whether each volume has a complete moment in the writer's branch. The bases are of different
+   * times, so that needs all entries up to the last of them.
+   */
+  #hasMoments(): boolean {
+    if (subjectsWithoutBase(this.#log.manifest).length > 0) return false;
+    this.#basedAt ??= this.#shared.parts.clock.now();
+    return this.#options.behindSince() > this.#basedAt;
   }
 }
 
