@@ -54,7 +54,7 @@ export const BRANCH_BUGS: Readonly<Record<string, Bug>> = {
   },
   'branches: a branch expires although a reported one borrows its volume': {
     story: 'branches/expired-lender',
-    edits: [[`${FOLDER}/upkeep.ts`, 'one.id !== id && inheritsVolume', 'false && inheritsVolume']],
+    edits: [[`${FOLDER}/upkeep.ts`, 'return inheritsVolume', 'return false && inheritsVolume']],
   },
   'branches: a closed branch stays closed although it goes on': {
     story: 'branches/unfinished-copy',

@@ -33,7 +33,9 @@ export function reportRefusedWrite(logger: Logger, database: string, fullest: No
     message:
       `The database ${database} has refused a transaction, because the disk of ${fullNode} ` +
       `had room for only ${Math.floor(bytesMax / MEBIBYTE)} MiB of new or changed pages`,
-    remedy: 'Make smaller transactions, free disk space, or enlarge the disks',
+    remedy:
+      'Make smaller transactions, free disk space, or enlarge the disks. ' +
+      'The first transaction of a new database needs up to half as much room again',
     fields: { fullNode, roomBytes },
   });
 }

@@ -101,8 +101,9 @@ export class PageRoom {
   becomeWaiting(logBytes: number): void {
     const state = this.#state;
     const isSmall = logBytes === 0 && this.#isSmall;
-    const pagesBytes =
-      this.#pages.diskBytes + (isSmall ? SMALL_MARGIN_BYTES : LEFT_BY_LEADER_BYTES);
+    // Other databases may have taken all memory. A wait that ended too early would only repeat.
+    const largeMarginBytes = LEFT_BY_LEADER_BYTES + this.#pages.spilledBytes(0);
+    const pagesBytes = this.#pages.diskBytes + (isSmall ? SMALL_MARGIN_BYTES : largeMarginBytes);
     const neededBytes = logBytes + (state.kind === 'waiting' ? state.neededBytes : pagesBytes);
     this.#state = { kind: 'waiting', neededBytes, isSmall, lackingBytes: 0 };
     this.#pages.clear();

@@ -34,11 +34,17 @@ export class ChangedPages {
 
   /**
    * What the pages take until their checkpoint has ended: a new page its place in `main.db`, and an
-   * old one a frame of the WAL. A page that leaves the memory goes to that room early. An empty
-   * `main.db` takes no page before its checkpoint, so the first transaction needs both.
+   * old one a frame of the WAL. A page that leaves the memory goes to that room early.
    */
   get diskBytes(): number {
-    const frames = this.#isFirst ? this.count : this.#oldPages;
-    return this.#newPages * PAGE_BYTES + frames * FRAME_BYTES;
+    return this.#newPages * PAGE_BYTES + this.#oldPages * FRAME_BYTES;
+  }
+
+  /**
+   * Returns what a database's first transaction takes in addition, if `memoryBytes` of it stay in
+   * memory. An empty `main.db` takes no page before its checkpoint, so the rest waits elsewhere.
+   */
+  spilledBytes(memoryBytes: number): number {
+    return this.#isFirst ? Math.max(0, this.#newPages * FRAME_BYTES - memoryBytes) : 0;
   }
 }

@@ -62,7 +62,7 @@ export class PackedBodies {
 
   /** A disk must hold the entries and the changed pages at the same time. */
   get diskBytes(): number {
-    return this.#bytes + this.#pages.diskBytes;
+    return this.#bytes + this.#pages.diskBytes + this.#pages.spilledBytes(memoryShare('pages'));
   }
 
   #checkRoom(): void {

@@ -20,12 +20,15 @@ interface Case {
   readonly follows?: true;
   /** Set if `a` is a SQLite file of a volume. */
   readonly volume?: string;
+  /** Set if the group is the metadata of the left-out volume `v`, with no usable log. */
+  readonly leftOut?: 'unusable' | 'not received';
   /** Where the node's log ended at an earlier recovery. */
   readonly recoveredAt?: number;
 }
 
 /** Compares catalogs that have two pasts. Returns the plan's rows, and the source of the names. */
-async function planFor({ archived, follows, volume, recoveredAt = 10 }: Case): Promise<string[]> {
+async function planFor(given: Case): Promise<string[]> {
+  const { archived, follows, volume, leftOut, recoveredAt = 10 } = given;
   const point = { index: 10, digest: follows ? 'end' : 'other', clockMs: 1, settings: 0 };
   const end = { ...point, index: 20, digest: 'later' };
   const spans = [spanNamed('span', { point: follows ? point : end, end })];
@@ -35,6 +38,7 @@ async function planFor({ archived, follows, volume, recoveredAt = 10 }: Case): P
   const manifest = { ...unmarked, marks: [{ serial: 1, hash: factsInManifest(unmarked, 'c') }] };
   const row = { id: 2, name: 'a', settings: JSON.stringify({ volume }) };
   const own = volume === undefined ? [ownSubject('database', 'a', 2)] : [];
+  if (leftOut) own.push({ ...ownSubject('volume', 'v', 2), state: leftOut, remains: [] });
   const log = { name: 'a', lineage: 2, hasCopy: true, clockMs: 1, digest: 'end' };
   const comparison = await compareWithArchive({
     archive: { reader: { manifest, ownManifest: manifest } } as unknown as ArchiveSource,
@@ -60,6 +64,11 @@ async function planFor({ archived, follows, volume, recoveredAt = 10 }: Case): P
 }
 
 const DROPPED = { endedMs: 5, ending: 'whole' } as const;
+
+const DROPPED_VOLUME = {
+  archived: { lineage: 'c-2', settings: { volume: 'v' }, ...DROPPED },
+  volume: 'v',
+} as const;
 
 const CASES: Readonly<Record<string, readonly [Case, readonly string[]]>> = {
   'asks about two logs of one database': [
@@ -93,6 +102,14 @@ const CASES: Readonly<Record<string, readonly [Case, readonly string[]]>> = {
   'takes a drop that follows the log': [
     { archived: { lineage: 'c-2', ...DROPPED }, follows: true },
     ['a dropped', 'node'],
+  ],
+  'takes the drop of a volume of which the node has nothing': [
+    { ...DROPPED_VOLUME, leftOut: 'not received' },
+    ['v dropped', 'node'],
+  ],
+  'asks about the drop of a damaged volume': [
+    { ...DROPPED_VOLUME, leftOut: 'unusable' },
+    ['v undecided', 'node'],
   ],
   'asks about a drop if the node has gone on since an earlier recovery': [
     { archived: { lineage: 'c-2', ...DROPPED }, follows: true, recoveredAt: 5 },

@@ -156,6 +156,8 @@ class Comparer {
     if (own !== null && pasts === 'one') pasts = await this.#pastsOf(own, offer);
     // A consistent state of the archive is better than a left-out volume, but a drop may not be.
     const remains = change === 'drop' ? rival?.remains : undefined;
+    // Nothing shows what a damaged log has.
+    if (remains !== undefined && rival?.state === 'unusable') pasts = 'two';
     if (remains !== undefined && pasts === 'one')
       pasts = await pastsOfRemains(this.#sides.archive.reader, this.#node.survived, remains);
     const hasOwnPast = own !== null || hasDropped || remains !== undefined;

@@ -94,7 +94,8 @@ export function twoPastsText({ choices, catalog }: Comparison): string | null {
   if (names.length === 0) return null;
   return (
     `this node and the archive may have diverged in ${namesText(names)}. ` +
-    'The data that you do not choose is kept under another name, unless it is left out. ' +
+    'The data that you do not choose is kept under another name, ' +
+    'except the files of a left-out volume. ' +
     'Choose with --prefer node or --prefer archive'
   );
 }

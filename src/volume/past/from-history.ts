@@ -37,6 +37,7 @@ import { blobsIn } from './metadata-files.ts';
 import {
   type FileState,
   findMoment,
+  MissingState,
   type PastFiles,
   type PastGroup,
   type VolumeMoment,
@@ -82,7 +83,7 @@ export async function momentFromHistory(
   const pin = stack.use(blobs.pins.pin());
   const { metadata, moment, filesFor } = await metadataFromHistory(parts, target, purpose);
   const goal = { moment, only, omitsDamaged: purpose.kind === 'copy', loadedBy: moment };
-  const found = stack.use(await findMoment(metadata, filesFor(parts), goal));
+  const found = stack.use(await findMoment(metadata, filesFor(parts), goal).catch(explainLoad));
   await pin.keepOnly(blobsIn(metadata.pages, only), new Pace(parts.clock, parts.signal ?? null));
   // The reader of a file reports what is missing. A silent node would delay each further blob.
   await blobs.fetchAll(blobsIn(metadata.pages, only), nullIf(isLost)).catch(nullIf('unavailable'));
@@ -162,6 +163,11 @@ export async function pageCountOf(
 /** A group may have been dropped or replaced since it was listed. Its files have moved then. */
 export function currentRecordOf({ agent }: Parts, group: PastRecord): PastRecord {
   return { ...group, ...agent.catalog.retired.get(group.id), name: group.name };
+}
+
+function explainLoad(cause: unknown): never {
+  if (!(cause instanceof MissingState) || !cause.isOfLoad) throw cause;
+  throw new QuorliteError('not-kept', `${cause.message}. Give a time before the load`, { cause });
 }
 
 /** The SQLite files of an earlier time are judged one by one, when their history is read. */
