@@ -1,4 +1,4 @@
-/** Scripts in which a clone has a branch beside its original's, and a later cluster replaces both. */
+/** Scripts in which a later cluster replaces a clone and its original, which have a branch each. */
 
 import { must } from '../../../src/base/pure/assert.ts';
 import { loseAndRestore, recover, startClone, UPLOADED_MS } from './mishaps.ts';

@@ -35,7 +35,7 @@ export const SURVIVOR_BUGS: Readonly<Record<string, Bug>> = {
     edits: [['node/recovery/compare.ts', "this.#node.laterCatalog === 'node'", 'false']],
   },
   "survivor: another past's drop takes a left-out volume": {
-    story: 'survivor/two-pasts/left-out',
+    story: 'survivor/left-out-drop/node',
     edits: [['node/recovery/compare.ts', 'rival?.remains', 'undefined']],
   },
   'survivor: a sleeping log of the same length is the same': {

@@ -87,8 +87,13 @@ export const SURVIVOR_STORIES: readonly Story[] = [
     TWO_PASTS,
   ),
   storyOf('survivor/two-pasts/same-numbers', tellSameNumbers, TWO_PASTS),
-  storyOf('survivor/two-pasts/left-out', (scene) => tellLeftOutDrop(scene, 'two'), TWO_PASTS),
-  storyOf('survivor/left-out-drop', (scene) => tellLeftOutDrop(scene, 'one'), TWO_PASTS),
+  ...(['node', 'archive', null] as const).map((prefer) =>
+    storyOf(
+      `survivor/left-out-drop/${prefer ?? 'one-past'}`,
+      (scene) => tellLeftOutDrop(scene, prefer),
+      TWO_PASTS,
+    ),
+  ),
   ...(['node', 'archive'] as const).map((prefer) =>
     storyOf(`survivor/same-names/${prefer}`, (scene) => tellSameNames(scene, prefer), TWO_PASTS),
   ),

@@ -12,7 +12,7 @@ import { upload } from '../blobs/programs.ts';
 import { imageOf } from '../clones/site.ts';
 import type { Machine } from '../machine.ts';
 import { interruptStart, runRecover } from '../recover.ts';
-import { RecoveryModel, type SubjectState, textOf } from '../recovery/model.ts';
+import { LEFT_OUT, RecoveryModel, type SubjectState, textOf } from '../recovery/model.ts';
 import { readFiles, SUBJECTS, Subjects } from '../recovery/subjects.ts';
 import { commit } from '../recovery/volume.ts';
 import { append, idsIn } from '../rows.ts';
@@ -94,10 +94,12 @@ export async function tellSameNumbers(scene: AttachScene): Promise<void> {
 
 /**
  * The archive has the drop of a volume that is left out on the node. If the node has written the
- * volume in another past, the command must ask, and the node's files must be there to accept.
+ * volume in another past, the command must ask, and the operator then says `prefer`. That is null
+ * if there is only one past.
  */
-export async function tellLeftOutDrop(scene: AttachScene, pasts: 'one' | 'two'): Promise<void> {
+export async function tellLeftOutDrop(scene: AttachScene, prefer: Side | null): Promise<void> {
   const { cluster, world, draw } = scene;
+  const pasts = prefer === null ? 1 : 2;
   const survivor = draw.pick(scene.hosts);
   const subjects = new Subjects(scene, survivor, new RecoveryModel(SUBJECTS));
   world.isWorking = false;
@@ -108,7 +110,7 @@ export async function tellLeftOutDrop(scene: AttachScene, pasts: 'one' | 'two'):
     valueOf(await scene.ask(survivor, 'drop', ({ management }) => management.drop('shop', true)));
     await scene.pause(ARCHIVED_MS);
   });
-  const own = pasts === 'two' ? await write(scene, subjects) : common;
+  const own = pasts === 2 ? await write(scene, subjects) : common;
   // The mark stands for damage to one of the volume's files.
   await scene.insist(survivor, 'mark the volume', () => {
     const { operations, table } = scene.partsOf(survivor);
@@ -120,10 +122,9 @@ export async function tellLeftOutDrop(scene: AttachScene, pasts: 'one' | 'two'):
   cluster.bucket.isDown = false;
   const flags = { purpose: 'replace', acceptsLoss: false, archive: cluster.bucket.access } as const;
   const refusal = await runRecover(world, survivor, flags);
-  if ((refusal?.includes('diverged in shop') === true) !== (pasts === 'two'))
-    world.violate('restored', `with ${pasts} past, the command says: ${refusal}`);
-  const prefer = pasts === 'two' ? draw.pick(['node', 'node', 'archive'] as const) : 'archive';
-  if (refusal !== null)
+  if ((refusal?.includes('diverged in shop') === true) !== (pasts === 2))
+    world.violate('restored', `with ${pasts} pasts, the command says: ${refusal}`);
+  if (prefer !== null)
     world.violate('restored', await runRecover(world, survivor, { ...flags, prefer }));
   survivor.start();
   await interruptStart(world, survivor);
@@ -131,11 +132,12 @@ export async function tellLeftOutDrop(scene: AttachScene, pasts: 'one' | 'two'):
     const { volumes } = await node.application.share();
     const { losses } = scene.partsOf(survivor).losses;
     const isTold = losses.some(({ message }) => message.includes('volume shop '));
-    if (isTold !== (pasts === 'two'))
-      world.violate('reports', `with ${pasts} past, the losses are ${JSON.stringify(losses)}`);
-    const state = volumes.management.list().find(({ volume }) => volume === 'shop')?.state;
-    if (state === 'left-out') await volumes.management.accept('shop');
-    const found = state === undefined ? null : await readFiles(volumes, 'shop');
+    if (isTold !== (pasts === 2))
+      world.violate('reports', `with ${pasts} pasts, the losses are ${JSON.stringify(losses)}`);
+    const exists = volumes.management.list().some(({ volume }) => volume === 'shop');
+    if (exists && (await readFiles(volumes, 'shop')) === LEFT_OUT)
+      await volumes.management.accept('shop');
+    const found = exists ? await readFiles(volumes, 'shop') : null;
     expectState(scene, 'shop', { found, expected: prefer === 'node' ? own.shop : null });
   });
 }
