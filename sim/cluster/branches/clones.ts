@@ -8,16 +8,7 @@ import { Site } from './site.ts';
 
 /** A clone's branch is later than its original's. The original's successor must not continue it. */
 export async function outliveTheClone(scene: BranchScene): Promise<void> {
-  await archive(scene, ALL);
-  scene.storage.fault = 'down';
-  const clone = await startClone(scene);
-  await scene.write(['main'], clone);
-  clone.crash('power');
-  scene.side = null;
-  await archive(scene, ALL);
-  scene.side = clone;
-  await clone.start();
-  await archive(scene, []);
+  await startLaterClone(scene);
   await scene.dismissAll();
   await archive(scene, ALL);
   const step = scene.draw.pick(['restore', 'restore', 'recover'] as const);
@@ -28,16 +19,7 @@ export async function outliveTheClone(scene: BranchScene): Promise<void> {
 /** The clone begins a second branch after its original is lost. Neither is the original's past. */
 export async function outliveTwoBranches(scene: BranchScene): Promise<void> {
   const { model, world } = scene;
-  await archive(scene, ALL);
-  scene.storage.fault = 'down';
-  const clone = await startClone(scene);
-  await scene.write(['main'], clone);
-  clone.crash('power');
-  scene.side = null;
-  await archive(scene, ALL);
-  scene.side = clone;
-  await clone.start();
-  await archive(scene, []);
+  const clone = await startLaterClone(scene);
   const image = clone.takeImage();
   await scene.write(['main'], clone);
   await archive(scene, []);
@@ -56,4 +38,19 @@ export async function outliveTwoBranches(scene: BranchScene): Promise<void> {
   scene.endSide();
   await loseAndRestore(scene, { branch });
   await expectServing(scene);
+}
+
+/** Starts a clone that reaches the archive after its original, and so begins a branch. */
+async function startLaterClone(scene: BranchScene): Promise<Site> {
+  await archive(scene, ALL);
+  scene.storage.fault = 'down';
+  const clone = await startClone(scene);
+  await scene.write(['main'], clone);
+  clone.crash('power');
+  scene.side = null;
+  await archive(scene, ALL);
+  scene.side = clone;
+  await clone.start();
+  await archive(scene, []);
+  return clone;
 }

@@ -13,7 +13,7 @@ import { momentFromArchive } from '../../../src/volume/past/from-archive.ts';
 import type { Volumes } from '../../../src/volume/service/volumes.ts';
 import { LEFT_OUT_REASON, refusalOfUse } from '../../../src/volume/tables/left-out.ts';
 import { restoreAll } from '../archived.ts';
-import { valueOf } from '../attach/scene.ts';
+import { type AttachScene, valueOf } from '../attach/scene.ts';
 import { beforeChange, intercept } from '../intercept.ts';
 import { DATA, type Machine } from '../machine.ts';
 import { recover } from '../recover.ts';
@@ -199,7 +199,7 @@ export async function acceptInRestoredCluster(lags: LagScene): Promise<void> {
 export async function acceptOneOfTwo(lags: LagScene): Promise<void> {
   const { scene, subjects, worker, laggard } = lags;
   await scene.holderOf('shop')?.release();
-  await mark(lags, worker, 'shop');
+  await markLeftOut(lags.scene, worker, 'shop');
   await leaveOutPlainVolume(lags, worker);
   await accept(lags, laggard);
   await expectRefusals(lags, worker, OF_PLAIN);
@@ -328,11 +328,11 @@ async function replaceMetadata(lags: LagScene): Promise<void> {
 async function leaveOutPlainVolume(lags: LagScene, machine: Machine): Promise<void> {
   const request = { volume: 'plain', settings: {}, source: null };
   valueOf(await lags.scene.ask(machine, 'create', ({ management }) => management.create(request)));
-  await mark(lags, machine, request.volume);
+  await markLeftOut(lags.scene, machine, request.volume);
 }
 
 /** The mark stands for an earlier recovery, a drop and its undo. */
-function mark({ scene }: LagScene, machine: Machine, volume: string): Promise<void> {
+export function markLeftOut(scene: AttachScene, machine: Machine, volume: string): Promise<void> {
   return scene.insist(machine, `mark ${volume}`, () => {
     const { operations, table } = scene.partsOf(machine);
     const { id } = operations.get(metadataDatabaseOf(volume)).record;

@@ -3,13 +3,12 @@
  * `recover` must ask which past continues, and keep the other one under another name.
  */
 
-import { beginLeftOut } from '../../../src/cluster/catalog/left-out.ts';
-import { metadataDatabaseOf } from '../../../src/cluster/catalog/names.ts';
 import type { Side } from '../../../src/cluster/databases/recovery-plan.ts';
 import { writeImage } from '../../common/disk-image.ts';
 import { type AttachScene, valueOf } from '../attach/scene.ts';
 import { upload } from '../blobs/programs.ts';
 import { imageOf } from '../clones/site.ts';
+import { markLeftOut } from '../consistent/left-out.ts';
 import type { Machine } from '../machine.ts';
 import { interruptStart, runRecover } from '../recover.ts';
 import { LEFT_OUT, RecoveryModel, type SubjectState, textOf } from '../recovery/model.ts';
@@ -41,13 +40,8 @@ export async function tellTwoPasts(
   prefer: Side,
   replacer: Replacer,
 ): Promise<void> {
-  const { world, draw } = scene;
-  const survivor = draw.pick(scene.hosts);
-  const subjects = new Subjects(scene, survivor, new RecoveryModel(SUBJECTS));
-  world.isWorking = false;
-  await subjects.step('shop');
-  await subjects.step('orders');
-  const common = await write(scene, subjects);
+  const { world } = scene;
+  const { survivor, subjects, common } = await writeCommonPast(scene);
   const change = replacer === 'archive' ? replaceAndExpire : write;
   const archived = await setBackAfter(scene, () => change(scene, subjects));
   for (const [subject, state] of Object.entries(common)) subjects.model.reset(subject, state);
@@ -98,25 +92,16 @@ export async function tellSameNumbers(scene: AttachScene): Promise<void> {
  * if there is only one past.
  */
 export async function tellLeftOutDrop(scene: AttachScene, prefer: Side | null): Promise<void> {
-  const { cluster, world, draw } = scene;
+  const { cluster, world } = scene;
   const pasts = prefer === null ? 1 : 2;
-  const survivor = draw.pick(scene.hosts);
-  const subjects = new Subjects(scene, survivor, new RecoveryModel(SUBJECTS));
-  world.isWorking = false;
-  await subjects.step('shop');
-  await subjects.step('orders');
-  const common = await write(scene, subjects);
+  const { survivor, subjects, common } = await writeCommonPast(scene);
   await setBackAfter(scene, async () => {
     valueOf(await scene.ask(survivor, 'drop', ({ management }) => management.drop('shop', true)));
     await scene.pause(ARCHIVED_MS);
   });
   const own = pasts === 2 ? await write(scene, subjects) : common;
   // The mark stands for damage to one of the volume's files.
-  await scene.insist(survivor, 'mark the volume', () => {
-    const { operations, table } = scene.partsOf(survivor);
-    const { id } = operations.get(metadataDatabaseOf('shop')).record;
-    return table.change(beginLeftOut(id, 'beginning'), 5000);
-  });
+  await markLeftOut(scene, survivor, 'shop');
   await scene.pause(ARCHIVED_MS);
   cluster.lose(survivor);
   cluster.bucket.isDown = false;
@@ -175,6 +160,20 @@ export async function setBackAfter<T>(scene: AttachScene, work: () => Promise<T>
   scene.model.forgetTenures();
   await scene.pause(ARCHIVED_MS);
   return result;
+}
+
+/** Chooses the survivor, and makes and writes what both pasts begin with. */
+async function writeCommonPast(
+  scene: AttachScene,
+): Promise<{ survivor: Machine; subjects: Subjects; common: Past }> {
+  const { world, draw } = scene;
+  const survivor = draw.pick(scene.hosts);
+  const subjects = new Subjects(scene, survivor, new RecoveryModel(SUBJECTS));
+  world.isWorking = false;
+  await subjects.step('shop');
+  await subjects.step('orders');
+  const common = await write(scene, subjects);
+  return { survivor, subjects, common };
 }
 
 async function write(
