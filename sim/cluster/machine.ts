@@ -314,7 +314,7 @@ export class Machine {
       tls: null,
       clusterSecret: 'secret',
       functions: null,
-      leavesOnStop: false,
+      leavesOnStop: this.#world.plan.leavesOnStop === true,
       autoBackup: null,
       autoRestore: null,
       cdcConfig: null,

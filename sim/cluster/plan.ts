@@ -134,6 +134,8 @@ export interface Plan {
   readonly compactBytes?: number;
   /** With this election timeout, holders have the default cut-off. */
   readonly electionTimeoutMs?: number;
+  /** Whether the nodes have `--leave-on-stop`. */
+  readonly leavesOnStop?: boolean;
   /** Whether the cluster makes automatic backups. */
   readonly hasBackups?: boolean;
   /**

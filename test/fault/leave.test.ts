@@ -63,7 +63,7 @@ test('nodes that all leave at once form the cluster again without data loss', as
   for (const at of cluster.nodes.keys()) cluster.signal(at, 'SIGTERM');
   await until('all nodes to exit', () => (cluster.exits.length === 3 ? true : null), 40_000);
   const failures = cluster.lines.filter(({ text }) => text.includes('may still be a member'));
-  assert.deepEqual(failures, []);
+  assert.deepEqual(failures, [], cluster.nodes.map((_, at) => cluster.output(at)).join('\n'));
   await isWhole(cluster);
 });
 

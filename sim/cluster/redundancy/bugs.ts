@@ -22,4 +22,9 @@ export const REDUNDANCY_BUGS: Readonly<Record<string, Bug>> = {
     story: 'redundancy/removal',
     edits: [['cluster/redundancy/removal-rules.ts', 'COPIES_LEFT = 2', 'COPIES_LEFT = 1']],
   },
+  'redundancy: the last node stops before the others know of their removal': {
+    story: 'redundancy/joint-leave',
+    seed: 2,
+    edits: [['replication/host/node-host.ts', ' && this.#newRoster().all.length <= 1', '']],
+  },
 };

@@ -6,6 +6,7 @@ import type { Plan } from '../plan.ts';
 import { type Story, variant } from '../story.ts';
 import { SurvivalScene } from '../survival/scene.ts';
 import { setUp } from '../work.ts';
+import { leaveTogether } from './joint-leave.ts';
 import { outgrowWitness, removeWitness, reportWhileBusy } from './scripts.ts';
 
 const USUAL: Partial<Plan> = {
@@ -25,6 +26,14 @@ export const REDUNDANCY_STORIES: readonly Story[] = [
   storyOf('redundancy/busy-three', reportWhileBusy, { roles: voters(3) }),
   storyOf('redundancy/removal', removeWitness),
   storyOf('redundancy/no-room', outgrowWitness),
+  variant({ plan: drawQuiet, script: leaveTogether }, 'redundancy/joint-leave', {
+    isScripted: true,
+    clients: [],
+    skipsViews: true,
+    losses: 0,
+    leavesOnStop: true,
+    electionTimeoutMs: 3000,
+  }),
 ];
 
 function storyOf(

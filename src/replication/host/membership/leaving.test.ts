@@ -65,6 +65,40 @@ test('if all nodes leave at once, the last one stays and keeps all data', () => 
   assert.equal(last.count(SECOND, 'x'), '2');
 });
 
+test('a node that sees its removal does not wait for the answer to its request', () => {
+  const cluster = new TestCluster();
+  const leader = cluster.leaderOf(CLUSTER_GROUP);
+  const { host } = cluster.all().find((one) => one !== leader) ?? assert.fail();
+  const request = host.requests.remove.bind(host.requests);
+  host.requests.remove = (id, timeoutMs) => request(id, timeoutMs, () => {});
+  const events: (string | null)[] = [];
+  leaveCluster(host, cluster.clock, {
+    onLeft: () => events.push('left'),
+    onEnd: (error) => events.push(error),
+  });
+  cluster.until(() => host.wasRemoved);
+  cluster.clock.advance(200);
+  assert.deepEqual(events, ['left', null]);
+});
+
+test('a node that cannot leave reports the refusal, and not a timeout of its last request', () => {
+  const cluster = new TestCluster();
+  const { host } = cluster.node('a');
+  const refusal = 'membership: Cannot remove a';
+  host.requests.remove = (_id, timeoutMs, done) => {
+    cluster.clock.after(Math.min(timeoutMs, 300), () => {
+      done(timeoutMs < 300 ? 'unknown-outcome: The leader did not answer' : refusal);
+    });
+  };
+  const errors: (string | null)[] = [];
+  leaveCluster(host, cluster.clock, {
+    onLeft: () => assert.fail('The node has left'),
+    onEnd: (error) => errors.push(error),
+  });
+  cluster.clock.advance(21_000);
+  assert.deepEqual(errors, [refusal]);
+});
+
 test('a leader that is removed transfers leadership first', () => {
   const cluster = new TestCluster();
   const leader = cluster.leaderOf(CLUSTER_GROUP);

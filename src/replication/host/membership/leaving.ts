@@ -5,8 +5,16 @@ import type { NodeHost } from '../node-host.ts';
 /** How long leaving the cluster may take. */
 const LEAVE_MS = 20_000;
 
-/** Delay before retrying a failed removal request. */
-const RETRY_MS = 100;
+/** How often the node checks whether it has left, and repeats a failed request. */
+const CHECK_MS = 100;
+
+/** A request with less time could only time out, and would hide the reason of the last refusal. */
+const REQUEST_MS_MIN = 1000;
+
+/** The state of the latest request for the removal. */
+type RemovalRequest =
+  | { readonly kind: 'due' | 'open' | 'confirmed' }
+  | { readonly kind: 'failed'; readonly error: string };
 
 /** Callbacks of `leaveCluster`. */
 export interface LeavingEvents {
@@ -22,9 +30,12 @@ export interface LeavingEvents {
 /**
  * Removes this node from its cluster, unless it is the only member. If all nodes leave at the same
  * time, the last one keeps the databases.
+ *
+ * The node watches its own configuration while a request is open. The response may never arrive,
+ * because the leader may be leaving too.
  */
 export function leaveCluster(
-  host: Pick<NodeHost, 'wasRemoved' | 'config' | 'requests' | 'self'>,
+  host: Pick<NodeHost, 'wasRemoved' | 'isAlone' | 'config' | 'requests' | 'self'>,
   clock: Clock,
   { onLeft, onEnd }: LeavingEvents,
 ): void {
@@ -34,18 +45,21 @@ export function leaveCluster(
     onLeft(others.map(({ peerAddress }) => peerAddress));
     onEnd(null);
   };
-  const ask = (): void => {
-    const timeoutMs = deadline - clock.now();
-    if (host.wasRemoved) end();
-    else if (host.config.members.length <= 1) onEnd(null);
-    else {
-      host.requests.remove(host.self.id, timeoutMs, (error) => {
-        if (error === null) end();
-        else if (clock.now() >= deadline) onEnd(error);
-        // tidy-allow scopes: the caller needs its answer, also from a node that has stopped
-        else clock.after(RETRY_MS, ask);
-      });
-    }
+  let request: RemovalRequest = { kind: 'due' };
+  const ask = (timeoutMs: number): void => {
+    request = { kind: 'open' };
+    host.requests.remove(host.self.id, timeoutMs, (error) => {
+      request = error === null ? { kind: 'confirmed' } : { kind: 'failed', error };
+    });
   };
-  ask();
+  const check = (): void => {
+    const leftMs = deadline - clock.now();
+    if (request.kind === 'confirmed' || host.wasRemoved) return end();
+    if (host.isAlone) return onEnd(null);
+    if (request.kind === 'failed' && leftMs < REQUEST_MS_MIN) return onEnd(request.error);
+    if (request.kind !== 'open') ask(leftMs);
+    // tidy-allow scopes: the caller needs its answer, also from a node that has stopped
+    clock.after(CHECK_MS, check);
+  };
+  check();
 }
