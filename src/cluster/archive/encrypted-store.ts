@@ -13,11 +13,13 @@ import type { Random } from '../../base/pure/prng.ts';
 import {
   contentOf,
   type Creation,
+  isThrottled,
   type OnObjectSize,
   type Range,
 } from '../objects/object-store.ts';
 import { decrypt, encrypt } from './cipher.ts';
 import { type Keys, openKeys } from './keys.ts';
+import { Outdated } from './outdated.ts';
 import { sparedName } from './spare-names.ts';
 import { RefusedObject, unlisted } from './store-errors.ts';
 import { type ArchiveStore, Unanswered } from './store.ts';
@@ -145,7 +147,7 @@ export class EncryptedStore {
   /** @throws {QuorliteError} `corrupt` if the object is missing */
   async get(name: string, range?: Range): Promise<Uint8Array> {
     const bytes = await this.#store.get(name, range).catch((cause: unknown) => {
-      if (cause instanceof Unanswered) failed(cause);
+      if (cause instanceof Unanswered || isThrottled(cause)) failed(cause);
       throw new RefusedObject(name, cause);
     });
     if (bytes === null) throw new QuorliteError('corrupt', `the object ${name} is missing`);
@@ -198,11 +200,20 @@ export class EncryptedStore {
     return creation;
   }
 
-  /** Stores an object. If `isConditional`, it returns false unless the store has created it. */
+  /**
+   * Stores an object. If `isConditional`, it returns false if the name is taken.
+   *
+   * @throws {Outdated} if the store refuses the condition. The next writer tests the store again.
+   */
   async add(name: string, bytes: Uint8Array, isConditional: boolean): Promise<boolean> {
-    if (isConditional) return (await this.create(name, bytes)) === 'created';
-    await this.put(name, bytes);
-    return true;
+    if (!isConditional) {
+      await this.put(name, bytes);
+      return true;
+    }
+    const creation = await this.create(name, bytes);
+    if (creation === 'unsupported')
+      throw new Outdated('moved', `the storage has refused the conditional upload of ${name}`);
+    return creation === 'created';
   }
 
   /** Yields the names in a folder, some at a time and in any order. */

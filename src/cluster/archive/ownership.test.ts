@@ -206,3 +206,13 @@ test('a place with unlisted keys, or with the remains of an archive, is not empt
     }
   await assert.rejects(openArchive({ store: memoryStore(new Map()), keys: [] }), /is no archive/);
 });
+
+test('an upload that the store refuses counts neither as stored nor as that of a rival', async () => {
+  const plain = memoryStore(await archiveOf(2));
+  const log = await writerOf({ ...plain, create: () => Promise.resolve('unsupported') });
+  const refusal = (error: unknown): boolean =>
+    error instanceof Outdated && error.message.includes('has refused');
+  await assert.rejects(log.summarize(), refusal);
+  assert.equal(log.summarized, 0);
+  await assert.rejects(appendStep(log, {}), refusal);
+});

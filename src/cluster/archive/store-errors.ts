@@ -8,7 +8,7 @@ export function unlisted(name: string): QuorliteError {
   return new QuorliteError('disk', `${text}. An archive needs storage with complete listings`);
 }
 
-/** The store has failed to return an object. A missed deadline does not count. */
+/** The store has failed to return an object. A missed deadline or throttling does not count. */
 export class RefusedObject extends QuorliteError {
   readonly object: string;
 

@@ -67,3 +67,10 @@ export function folderOf(name: string): string {
 export function isInColdStorage(error: unknown): boolean {
   return isError(error) && 'code' in error && error.code === 'InvalidObjectState';
 }
+
+/** Whether `error` asks for fewer requests. It says nothing about the object. */
+export function isThrottled(error: unknown): boolean {
+  if (!isError(error)) return false;
+  const isSlowDown = 'code' in error && error.code === 'SlowDown';
+  return isSlowDown || ('status' in error && error.status === 429);
+}

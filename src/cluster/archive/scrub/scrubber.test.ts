@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { silentLogger } from '../../../base/pure/logger.ts';
 import { ManualClock } from '../../../base/pure/manual-clock.ts';
 import { Scope } from '../../../base/system/scope.ts';
+import { S3Error } from '../../objects/s3.ts';
 import { numbered } from '../encrypted-store.ts';
 import { Inventory } from '../inventory.ts';
 import { isAlteredKeys } from '../keys.ts';
@@ -16,7 +17,7 @@ import { ArchiveScrubber } from './scrubber.ts';
 import { ObjectSizes } from './sizes.ts';
 
 /** An archive of log objects, each of which replaces the only user. */
-async function makeArchive(count = 40) {
+async function makeArchive(count = 40, refusal = new Error('denied')) {
   const objects = new Map<string, Uint8Array>();
   const plain = memoryStore(objects);
   const reads: string[] = [];
@@ -25,7 +26,7 @@ async function makeArchive(count = 40) {
   const get: typeof plain.get = (name, range) => {
     if (name.startsWith('log/')) reads.push(name);
     if (cutOnce.delete(name)) return Promise.resolve(new Uint8Array(2));
-    return refused.has(name) ? Promise.reject(new Error('denied')) : plain.get(name, range);
+    return refused.has(name) ? Promise.reject(refusal) : plain.get(name, range);
   };
   const log = await beginLog({ ...plain, get });
   for (let number = 1; number <= count; number++)
@@ -77,6 +78,28 @@ test('many refused objects come to count as altered, and hold up nothing', async
   assert.deepEqual([objects.has('probe/spare-keys'), store.alterations], [true, 0]);
   for (let share = 0; share < 4; share++) await scrubber.readShare(inventory, 1);
   assert.deepEqual([store.altered, scrubber.isSettled], [refused, true]);
+});
+
+test('a store that asks for fewer requests has lost no object', async () => {
+  for (const refusal of [new S3Error(503, '<Code>SlowDown</Code>'), new S3Error(429, '')]) {
+    const { refused, store, inventory, newScrubber } = await makeArchive(5, refusal);
+    const scrubber = newScrubber();
+    refused.add(numbered('log', 1));
+    for (let share = 0; share < 5; share++) await scrubber.readShare(inventory, 1);
+    assert.equal(store.alterations, 0);
+    assert.match(String(scrubber.problem), /0+1 cannot be read/);
+  }
+});
+
+test('a pass ends when the objects that failed in its last share have been read', async () => {
+  const { refused, inventory, newScrubber } = await makeArchive();
+  const scrubber = newScrubber();
+  refused.add(numbered('log', 1));
+  await scrubber.readShare(inventory, 1);
+  assert.equal(scrubber.passedMs, null);
+  refused.clear();
+  await scrubber.readShare(inventory, 0.1);
+  assert.notEqual(scrubber.passedMs, null);
 });
 
 test('a store that vanishes under a reader is a failure, and no damage', async () => {

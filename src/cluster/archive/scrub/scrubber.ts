@@ -9,14 +9,13 @@
 import { crc32 } from 'node:zlib';
 
 import { hasCode, messageOf } from '../../../base/pure/errors.ts';
-import { isError } from '../../../base/pure/realms.ts';
 import type { Scope } from '../../../base/system/scope.ts';
 import { Pace } from '../../../database/history/pace.ts';
 import { numbered } from '../encrypted-store.ts';
 import type { Inventory } from '../inventory.ts';
 import type { LogWriter } from '../log-writer.ts';
 import { keepSpare } from '../spares.ts';
-import { Unanswered } from '../store.ts';
+import { RefusedObject } from '../store-errors.ts';
 import { examineObject } from './examine.ts';
 import { type PassProgress, readProgress, writeProgress } from './progress.ts';
 
@@ -48,6 +47,8 @@ export class ArchiveScrubber {
   readonly #suspects = new Map<string, number>();
   #progress: PassProgress | null = null;
   #failure = '';
+  /** Whether a pass has reached its end, and only lacks the suspects. */
+  #awaitsSuspects = false;
   /** The objects whose spares were checked during this pass. */
   #spared: readonly string[] = [];
   #sharesUntilSave = 0;
@@ -92,7 +93,9 @@ export class ArchiveScrubber {
       if (pace.isDue) await pace.pause();
     }
     await this.#read(names);
-    const hasPassed = end === HASHES && this.#suspects.size === 0;
+    const hasReachedEnd = end === HASHES || this.#awaitsSuspects;
+    const hasPassed = hasReachedEnd && this.#suspects.size === 0;
+    this.#awaitsSuspects = hasReachedEnd && !hasPassed;
     const progress = {
       position: end % HASHES,
       passedMs: hasPassed ? Math.floor(this.#scope.clock.calendar()) : before.passedMs,
@@ -158,7 +161,7 @@ export class ArchiveScrubber {
     }
   }
 
-  /** A late answer does not count, because a new upload is no remedy for a slow link. */
+  /** A late answer does not count: a new upload is no remedy for a slow link, or for throttling. */
   async #isRefusedAlone(name: string): Promise<boolean> {
     for (let refusals = 0; refusals < REFUSALS_MIN; refusals++) {
       if ((await this.#examine(name)) !== 'refused') return false;
@@ -175,7 +178,7 @@ export class ArchiveScrubber {
     } catch (error) {
       if (!hasCode(error, 'disk')) throw error;
       this.#failure = messageOf(error);
-      return isError(error) && error.cause instanceof Unanswered ? 'late' : 'refused';
+      return error instanceof RefusedObject ? 'refused' : 'late';
     }
   }
 }
