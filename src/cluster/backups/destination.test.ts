@@ -198,6 +198,16 @@ test('a leader goes on if the record of an earlier leader arrives late', async (
   assert.equal(site.objects.get('db'), 'last');
 });
 
+test('an earlier backup that arrives late is replaced, and does not count as the newest', async () => {
+  const site = new Site();
+  await site.backUp('a', 'earlier');
+  await site.backUp('a', 'later');
+  site.objects.set('db', 'earlier');
+  assert.equal(await site.destination('a').newest(), null);
+  await site.backUp('a', 'later');
+  assert.equal((await site.destination('a').newest())?.index, 9);
+});
+
 test('a leader whose upload is answered late keeps the fingerprint of the next one', async () => {
   const next = new Site();
   await next.backUp('a', 'later');

@@ -66,7 +66,9 @@ export class BackupDestination {
     if (record === null) return null;
     const { object, fingerprints } = record;
     if (fingerprints === undefined) return (await this.#store.has(object)) ? record : null;
-    return (await this.#recognize(object, record, fingerprints)) === null ? null : record;
+    // The others show that an object is the cluster's own, but they belong to other backups.
+    const newest = fingerprints.slice(0, 1);
+    return (await this.#recognize(object, record, newest)) === null ? null : record;
   }
 
   /** Checks that a backup could be stored as `object` now. */
