@@ -19,6 +19,7 @@ import { PLAIN } from '../../src/cli/shell/row-format.ts';
 import { runScript } from '../../src/cli/shell/script-run.ts';
 import { Session } from '../../src/cli/shell/session.ts';
 import { TypedLines } from '../../src/cli/shell/typed-lines.ts';
+import { TemporaryStore } from '../../src/database/state/temporary-store.ts';
 import { connect } from '../../src/sdk/remote/index.ts';
 import { portTo } from '../../src/sdk/remote/port-to.ts';
 import { until } from '../cluster/nodes.ts';
@@ -198,6 +199,17 @@ test('a table beyond the limit ends its session before the original is dropped',
   await assertLikeSqlite([]);
   await run(piped, ['.use main', SAVE_LARGE, DROP, CREATE, FILL]);
   await assertLikeSqlite(REBUILD);
+});
+
+test('a rebuild is rolled back if other sessions leave no memory for its copy', async (t) => {
+  t.mock.method(TemporaryStore.prototype, 'add', () => null);
+  for (const isTyped of [true, false]) {
+    await using shell = openShell({ isTyped });
+    const lines = ['BEGIN;', SAVE, DROP, 'COMMIT;', '.print dropped', CREATE, FILL];
+    if (isTyped) assert.match((await type(shell, lines)).join(), ENDED);
+    else await assert.rejects(run(shell, lines), ENDED);
+    await assertLikeSqlite([]);
+  }
 });
 
 test('the pages of a dropped table do not count against the limit', async () => {

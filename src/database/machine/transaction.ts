@@ -17,7 +17,7 @@ import type { Pin } from '../../sqlite/pages/pins.ts';
 import type { PageVersions } from '../../sqlite/pages/versions.ts';
 import type { DatabaseLimits } from '../../sqlite/request/database-settings.ts';
 import { encodeWork } from '../../sqlite/request/encode.ts';
-import { ENDED, keptIdOf, withKeptId } from '../../sqlite/request/kept-temporary.ts';
+import { ENDED, keptIdOf, sessionEnded, withKeptId } from '../../sqlite/request/kept-temporary.ts';
 import { takeSession, withSession } from '../../sqlite/request/session-state.ts';
 import type { LocalSqlite } from '../state/local-sqlite.ts';
 import {
@@ -31,6 +31,8 @@ import {
 import { packSettings } from '../state/settings.ts';
 import type { TemporarySessions } from '../state/temporary-store.ts';
 import { RoomCheck, type RoomCheckParts } from './room-check.ts';
+
+const NO_MEMORY = 'other sessions use all the memory that the leader has for temporary objects';
 
 /**
  * A transaction moves after this many requests, or this long in SQLite. That limits the work that
@@ -199,18 +201,23 @@ export class Transaction {
       if (written.transaction !== 'open') this.#end();
       done(written);
     };
+    const undo = (error: QuorliteError): Written => {
+      // The worker's cache has the changes. An abandoned transaction has told it so already.
+      if (this.#place.kind !== 'ended') this.#parts.term++;
+      return failedWrite(job, error);
+    };
     const accept = (written: Written): void => {
       const { temporary } = written;
-      if (temporary === undefined || this.#place.kind === 'ended') answer(written);
-      else answer(withNextId(written, work, sessions.keep(id, temporary, work)));
+      if (temporary === undefined || this.#place.kind === 'ended') return answer(written);
+      const next = sessions.keep(id, temporary, work);
+      const isUndone = next === ENDED.gone && work.session?.keeping === 'or undo';
+      answer(withNextId(isUndone ? undo(sessionEnded(NO_MEMORY)) : written, work, next));
     };
     const cancel = longWork.write(job, timeoutMs, {
       resolve: (written) =>
         this.#room.admit(written, (refusal) => {
-          if (refusal === null) return accept(written);
-          // The worker's cache has the changes. An abandoned transaction has told it so already.
-          if (this.#place.kind !== 'ended') this.#parts.term++;
-          answer(failedWrite(job, refusal));
+          if (refusal === null) accept(written);
+          else answer(undo(refusal));
         }),
       reject: (error) => {
         onFailure(error);
