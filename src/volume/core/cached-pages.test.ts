@@ -37,3 +37,15 @@ test('CachedPages counts a page that arrives during an eviction', () => {
   pages.endEviction();
   assert.equal(pages.isEmpty, false);
 });
+
+test('CachedPages tries an eviction that keeps failing ever more rarely', () => {
+  const pages = new CachedPages();
+  pages.onUsed(4096);
+  let attempts = 0;
+  for (let nowMs = 0; nowMs < 3_600_000; nowMs += 200) {
+    if (!pages.onFlushed({ size: 4096, nowMs })) continue;
+    attempts++;
+    pages.endEviction();
+  }
+  assert.equal(attempts, 61);
+});

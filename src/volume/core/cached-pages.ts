@@ -7,7 +7,7 @@
  * flushes have cost more than reading it again would, and each eviction delays the next.
  */
 
-/** How long a file must be idle. The time doubles with each eviction. */
+/** How long a file must be idle. The time doubles with each attempt. */
 const IDLE_MS = { first: 1000, max: 64_000 };
 
 /** Reading so much again costs less than one close. */
@@ -52,7 +52,6 @@ export class CachedPages {
   beginEviction(): boolean {
     if (this.#state.kind !== 'due') return false;
     this.#state = { kind: 'evicting' };
-    this.#idleMsMin = Math.min(2 * this.#idleMsMin, IDLE_MS.max);
     return true;
   }
 
@@ -60,5 +59,6 @@ export class CachedPages {
   endEviction(): void {
     if (this.#state.kind === 'evicting') this.#bytes = 0;
     this.#state = { kind: 'used' };
+    this.#idleMsMin = Math.min(2 * this.#idleMsMin, IDLE_MS.max);
   }
 }

@@ -29,12 +29,13 @@ export interface FlusherSite {
 
 /**
  * The job of fuse/evictions.ts. Its `open` must get descriptor 3 at once: a shell would otherwise
- * close another, which waits for the file's lock before Linux 5.16.
+ * close another, which waits for the file's lock before Linux 5.16. Without `-d`, the `sync` of
+ * uutils ignores its file, and syncs the whole machine.
  */
 const EVICT = `evict() {
   exec 3<&-
   while test -s ${EVICTION_NAME.next}; do
-    { sync ${EVICTION_NAME.lock}; test -e ${EVICTION_NAME.unlocked}; } &
+    { sync -d ${EVICTION_NAME.lock}; test -e ${EVICTION_NAME.unlocked}; } &
     test -e ${EVICTION_NAME.opened} 3<${EVICTION_NAME.open}
     wait
     test -e ${EVICTION_NAME.lock}; test -e ${EVICTION_NAME.open}
