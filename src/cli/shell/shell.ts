@@ -1,4 +1,5 @@
 import { messageOf } from '../../base/pure/errors.ts';
+import { visibleLines } from '../../base/pure/visible.ts';
 import { stderr, stdout } from '../../base/system/stdio.ts';
 import { connectTo } from '../connect.ts';
 import { interruptible, standardInput } from '../interruptible.ts';
@@ -71,6 +72,6 @@ async function runAll(
 }
 
 function sayError(error: unknown): void {
-  const message = messageOf(error) + markOf(error);
+  const message = visibleLines(messageOf(error) + markOf(error));
   stderr.write([{ style: 'red', text: 'Error:' }, ` ${message}\n`]);
 }

@@ -3,7 +3,7 @@ import { Readable } from 'node:stream';
 import { test } from 'node:test';
 
 import { answering, FakeShell } from '../../shell/fake-shell.suite.ts';
-import { runLines } from './lines.ts';
+import { errorLine, runLines } from './lines.ts';
 
 for (const failing of ['.nonsense', 'BEGIN']) {
   test(`runLines() keeps a transaction open when ${failing} fails inside it`, async (t) => {
@@ -17,3 +17,8 @@ for (const failing of ['.nonsense', 'BEGIN']) {
     );
   });
 }
+
+test('errorLine() escapes the control characters of a name', () => {
+  const line = errorLine(new Error('no such table: a\u001bb'));
+  assert.equal(line.at(-1), ' no such table: a\\x1bb\n');
+});

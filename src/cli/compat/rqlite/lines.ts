@@ -1,4 +1,5 @@
 import { messageOf } from '../../../base/pure/errors.ts';
+import { visibleLines } from '../../../base/pure/visible.ts';
 import type { Span, StyledText } from '../../../base/system/stdio.ts';
 import type { Shell } from '../../shell/commands/command.ts';
 import { linesOf } from '../../shell/lines.ts';
@@ -25,5 +26,5 @@ export async function runLines(shell: Shell, source: AsyncIterable<string>): Pro
 /** Formats an error as rqlite's shell prints it. */
 export function errorLine(error: unknown): StyledText {
   const word: Span = error instanceof ScriptError ? 'Error:' : { style: 'red', text: 'ERR!' };
-  return [word, ` ${messageOf(error)}\n`];
+  return [word, ` ${visibleLines(messageOf(error))}\n`];
 }
