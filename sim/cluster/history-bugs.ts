@@ -47,7 +47,7 @@ export const HISTORY_BUGS: Readonly<Record<string, Bug>> = {
   },
   'archive: a writer ignores that another was first': {
     story: 'src/cluster/archive/ownership.test.ts',
-    edits: [[ENCRYPTED, "return creation === 'created';", 'return true;']],
+    edits: [[ENCRYPTED, "bytes)) === 'created'", "bytes)) !== 'unsupported'"]],
   },
   'archive: a takeover calls a group whole that has ended': {
     story: 'script/unarchived-writes',

@@ -19,7 +19,6 @@ import {
 } from '../objects/object-store.ts';
 import { decrypt, encrypt } from './cipher.ts';
 import { type Keys, openKeys } from './keys.ts';
-import { Outdated } from './outdated.ts';
 import { sparedName } from './spare-names.ts';
 import { RefusedObject, unlisted } from './store-errors.ts';
 import { type ArchiveStore, Unanswered } from './store.ts';
@@ -200,20 +199,11 @@ export class EncryptedStore {
     return creation;
   }
 
-  /**
-   * Stores an object. If `isConditional`, it returns false if the name is taken.
-   *
-   * @throws {Outdated} if the store refuses the condition. The next writer tests the store again.
-   */
+  /** Stores an object. If `isConditional`, it returns false unless the store has created it. */
   async add(name: string, bytes: Uint8Array, isConditional: boolean): Promise<boolean> {
-    if (!isConditional) {
-      await this.put(name, bytes);
-      return true;
-    }
-    const creation = await this.create(name, bytes);
-    if (creation === 'unsupported')
-      throw new Outdated('moved', `the storage has refused the conditional upload of ${name}`);
-    return creation === 'created';
+    if (isConditional) return (await this.create(name, bytes)) === 'created';
+    await this.put(name, bytes);
+    return true;
   }
 
   /** Yields the names in a folder, some at a time and in any order. */

@@ -153,7 +153,10 @@ export class LogWriter {
     const header = { manifest, since: this.summarized, parts };
     // If another writer was first, its summary says the same.
     const bytes = encodeObject(this.output, name, header, copies);
-    await this.output.store.add(name, bytes, this.#reserved === null);
+    const { store } = this.output;
+    const isAdded = await store.add(name, bytes, this.#reserved === null);
+    // The store has refused the request. Without the condition, it succeeds or gives the reason.
+    if (!isAdded && !(await store.has(name))) await store.add(name, bytes, false);
     this.summarized = manifest.number;
     this.#summaryRows = Object.keys(manifest.databases).length;
     this.#recent = [];

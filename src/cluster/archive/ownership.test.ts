@@ -207,12 +207,17 @@ test('a place with unlisted keys, or with the remains of an archive, is not empt
   await assert.rejects(openArchive({ store: memoryStore(new Map()), keys: [] }), /is no archive/);
 });
 
-test('an upload that the store refuses counts neither as stored nor as that of a rival', async () => {
-  const plain = memoryStore(await archiveOf(2));
-  const log = await writerOf({ ...plain, create: () => Promise.resolve('unsupported') });
-  const refusal = (error: unknown): boolean =>
-    error instanceof Outdated && error.message.includes('has refused');
-  await assert.rejects(log.summarize(), refusal);
+test('a summary that the store refuses does not count as stored', async (t) => {
+  const objects = await archiveOf(2);
+  const plain: ArchiveStore = {
+    ...memoryStore(objects),
+    create: () => Promise.resolve('unsupported'),
+  };
+  const log = await writerOf(plain);
+  const put = t.mock.method(plain, 'put', () => Promise.reject(new Error('over the quota')));
+  await assert.rejects(log.summarize(), { code: 'disk', message: 'over the quota' });
   assert.equal(log.summarized, 0);
-  await assert.rejects(appendStep(log, {}), refusal);
+  put.mock.restore();
+  await log.summarize();
+  assert.deepEqual([log.summarized, objects.has(numbered('index', 2))], [2, true]);
 });
