@@ -202,7 +202,7 @@ test('a table beyond the limit ends its session before the original is dropped',
 });
 
 test('a rebuild is rolled back if other sessions leave no memory for its copy', async (t) => {
-  t.mock.method(TemporaryStore.prototype, 'add', () => null);
+  t.mock.method(TemporaryStore.prototype, 'makeRoom', () => false);
   for (const isTyped of [true, false]) {
     await using shell = openShell({ isTyped });
     const lines = ['BEGIN;', SAVE, DROP, 'COMMIT;', '.print dropped', CREATE, FILL];

@@ -46,7 +46,7 @@ export const PROGRAM_CHECKS: Readonly<Record<string, string>> = {
   sleep: 'sleep 0.01',
   sort: `printf '0.9\\n0.10\\n' | sort -CV`,
   stat: `stat --cached=never -c %Y d || stat -f d; stat -f -c '%S %b %a %c %d' d`,
-  sync: 'sync f; sync d; sync -f d',
+  sync: 'sync f; sync d; sync -d f; sync -d d; sync -f d',
   systemctl: 'systemctl --value --property=MainPID --now --quiet --version',
   'systemd-notify': 'systemd-notify --version',
   test: 'env test -r f',

@@ -17,7 +17,7 @@ import type { Pin } from '../../sqlite/pages/pins.ts';
 import type { PageVersions } from '../../sqlite/pages/versions.ts';
 import type { DatabaseLimits } from '../../sqlite/request/database-settings.ts';
 import { encodeWork } from '../../sqlite/request/encode.ts';
-import { ENDED, keptIdOf, sessionEnded, withKeptId } from '../../sqlite/request/kept-temporary.ts';
+import { ENDED, keptIdOf, withKeptId } from '../../sqlite/request/kept-temporary.ts';
 import { takeSession, withSession } from '../../sqlite/request/session-state.ts';
 import type { LocalSqlite } from '../state/local-sqlite.ts';
 import {
@@ -31,8 +31,6 @@ import {
 import { packSettings } from '../state/settings.ts';
 import type { TemporarySessions } from '../state/temporary-store.ts';
 import { RoomCheck, type RoomCheckParts } from './room-check.ts';
-
-const NO_MEMORY = 'other sessions use all the memory that the leader has for temporary objects';
 
 /**
  * A transaction moves after this many requests, or this long in SQLite. That limits the work that
@@ -206,12 +204,16 @@ export class Transaction {
       if (this.#place.kind !== 'ended') this.#parts.term++;
       return failedWrite(job, error);
     };
+    const endSession = (written: Written, endedId: string): void => {
+      if (id !== null) sessions.close(id);
+      answer(withNextId(written, work, endedId));
+    };
     const accept = (written: Written): void => {
       const { temporary } = written;
       if (temporary === undefined || this.#place.kind === 'ended') return answer(written);
-      const next = sessions.keep(id, temporary, work);
-      const isUndone = next === ENDED.gone && work.session?.keeping === 'or undo';
-      answer(withNextId(isUndone ? undo(sessionEnded(NO_MEMORY)) : written, work, next));
+      const refusal = sessions.refusalToKeep(id, temporary, work);
+      if (refusal !== null) return endSession(undo(refusal), ENDED.gone);
+      answer(withNextId(written, work, sessions.keep(id, temporary, work)));
     };
     const cancel = longWork.write(job, timeoutMs, {
       resolve: (written) =>
@@ -223,9 +225,8 @@ export class Transaction {
         onFailure(error);
         this.#room.onFailure(error);
         const written = failedWrite(job, error);
-        if (!hasCode(error, 'session-ended')) return answer(written);
-        if (id !== null) sessions.close(id);
-        answer(withNextId(written, work, ENDED.tooLarge));
+        if (hasCode(error, 'session-ended')) endSession(written, ENDED.tooLarge);
+        else answer(written);
       },
     });
     if (leavesOpen(job)) caller?.onDisconnect(cancel);

@@ -35,6 +35,8 @@ const GONE =
   'its temporary objects are gone: the leader has changed or was short of memory, the database ' +
   'was replaced, or a reply was lost';
 
+const NO_MEMORY = 'other sessions use all the memory that the leader has for temporary objects';
+
 const OTHER_RIGHTS = 'its temporary objects were created with more rights than it has now';
 
 /** The images of all databases of a node, by id. The least recently used is first. */
@@ -58,16 +60,21 @@ export class TemporaryStore {
 
   /** Returns the new id of `kept`, or null if idle sessions cannot make room for it. */
   add(kept: Kept): string | null {
-    const bytesMax = memoryShare('allTemporary') - kept.image.length;
-    for (const [id, { usedAtMs }] of this.#kept) {
-      if (this.#bytes <= bytesMax || kept.usedAtMs - usedAtMs < SESSION_IDLE_MS) break;
-      this.discard(id);
-    }
-    if (this.#bytes > bytesMax) return null;
+    if (!this.makeRoom(kept.image.length, kept.usedAtMs)) return null;
     const id = hexadecimal(this.#random, ID_DIGITS);
     this.#kept.set(id, kept);
     this.#bytes += kept.image.length;
     return id;
+  }
+
+  /** Discards the images of idle sessions until so many more bytes fit. Returns whether they do. */
+  makeRoom(addedBytes: number, nowMs: number): boolean {
+    const bytesMax = memoryShare('allTemporary') - addedBytes;
+    for (const [id, { usedAtMs }] of this.#kept) {
+      if (this.#bytes <= bytesMax || nowMs - usedAtMs < SESSION_IDLE_MS) break;
+      this.discard(id);
+    }
+    return this.#bytes <= bytesMax;
   }
 
   /** Removes an image that has a successor. */
@@ -141,6 +148,13 @@ export class TemporarySessions {
 
   imageOf(id: string | null): Uint8Array | undefined {
     return id === null ? undefined : this.#use(id)?.image;
+  }
+
+  /** Returns the error that undoes `work`, if it asks for that and other sessions leave no room. */
+  refusalToKeep(id: string | null, left: LeftTemporary, { session }: Work): QuorliteError | null {
+    if (session?.keeping !== 'or undo' || left.kind !== 'image') return null;
+    const addedBytes = left.image.length - (this.imageOf(id)?.length ?? 0);
+    return this.#store.makeRoom(addedBytes, this.#clock.now()) ? null : sessionEnded(NO_MEMORY);
   }
 
   /** Keeps what `work` has left in place of the image `id`. Returns the session's next id. */
