@@ -198,7 +198,7 @@ test('a leader goes on if the record of an earlier leader arrives late', async (
   assert.equal(site.objects.get('db'), 'last');
 });
 
-test('an earlier backup that arrives late is replaced, and does not count as the newest', async () => {
+test('an earlier backup that arrives late does not count as the newest', async () => {
   const site = new Site();
   await site.backUp('a', 'earlier');
   await site.backUp('a', 'later');
