@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import { basename } from 'node:path';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 
 import { until } from '../../cluster/nodes.ts';
@@ -20,10 +21,14 @@ const ELECTION_TIMEOUT = process.env.ELECTION_TIMEOUT ?? '3s';
 
 const REPORT = 'report.txt';
 
+/** The archive of a cluster with `hasArchive`, as its machines see it. */
+export const ARCHIVE_URL = 'file:///mnt/shared/archive';
+
 /** Three machines, set up by `quorlite init`. */
 export interface EngineClusterPlan {
   readonly engine: ContainerEngine;
   readonly hasWitness: boolean;
+  readonly hasArchive?: boolean;
   /** Whether every machine answers for each application, as under the shipped units. */
   readonly hasProxies?: boolean;
   /** The path of an executable that the machines have instead of the built package. */
@@ -72,10 +77,12 @@ export class EngineCluster implements AsyncDisposable {
   readonly hosts: readonly EngineMachine[];
   readonly #results: string;
   readonly #network = new Network(3);
+  readonly #shared = fs.mkdtempDisposableSync(join(tmpdir(), 'quorlite-shared-'));
 
   constructor(plan: EngineClusterPlan, results: string) {
     this.plan = plan;
-    this.machines = this.#network.specs('/').map((spec) => new EngineMachine(spec));
+    const specs = this.#network.specs('/');
+    this.machines = specs.map((spec) => new EngineMachine(spec, this.#shared.path));
     this.hosts = this.machines.slice(0, plan.hasWitness ? 2 : 3);
     this.#results = results;
     fs.rmSync(results, { recursive: true, force: true });
@@ -181,6 +188,7 @@ export class EngineCluster implements AsyncDisposable {
       fs.cpSync(machine.pathOf('/var/log'), `${this.#results}/${machine.id}`, { recursive: true });
       await machine[Symbol.asyncDispose]();
     }
+    this.#shared.remove();
   }
 
   async #installNodes(): Promise<void> {
@@ -190,10 +198,10 @@ export class EngineCluster implements AsyncDisposable {
       for (const machine of this.machines) machine.copy(executable, '/local/bin/quorlite');
     const hosts = this.hosts.map(({ host }) => host).join(' ');
     const witness = this.plan.hasWitness ? `--witness ${last.host}` : '';
+    const archive = this.plan.hasArchive === true ? `--archive ${ARCHIVE_URL}` : '';
     first.write('/options.toml', `election-timeout = "${ELECTION_TIMEOUT}"\n`);
-    await first.sh(
-      `quorlite init ${hosts} ${witness} --containers --options /options.toml --dir /cluster`,
-    );
+    const options = `${witness} ${archive} --containers --options /options.toml`;
+    await first.sh(`quorlite init ${hosts} ${options} --dir /cluster`);
     for (const machine of this.machines)
       machine.copy(first.pathOf(`/cluster/${machine.id}`), '/own');
     await Promise.all(this.machines.map((machine) => machine.sh('sh /own/install')));

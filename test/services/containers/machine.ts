@@ -36,8 +36,9 @@ export class EngineMachine extends System {
   readonly id: string;
   readonly host: string;
 
-  constructor({ id, http, prefix }: NodeSpec) {
-    super({ network: String(prefix[1]).replace('--net=', '') });
+  /** The machine sees the folder `shared`, if given, as `/mnt/shared`. */
+  constructor({ id, http, prefix }: NodeSpec, shared = '') {
+    super({ network: String(prefix[1]).replace('--net=', ''), shared });
     this.id = id;
     this.host = http.replace(/:.*/, '');
     this.write('/etc/passwd', 'root:x:0:0::/root:\n');

@@ -8,17 +8,18 @@ import assert from 'node:assert/strict';
 import { checkout } from '../../../scripts/release/checkout.ts';
 import { VERSION } from '../../../src/base/pure/version.ts';
 import { PREVIOUS } from '../../releases/releases.ts';
-import { type EngineCluster, engineTest, urlOf } from './cluster.ts';
+import { ARCHIVE_URL, type EngineCluster, engineTest, urlOf } from './cluster.ts';
 import { currentArchive, previousExecutable } from './executables.ts';
 import { needInstalled, POCKETBASE, SHOP } from './images.ts';
 import type { EngineMachine } from './machine.ts';
 import { SteadyWriters } from './steady-writers.ts';
 import { inspectVolume } from './trial.ts';
 import { writeShopFiles } from './units.ts';
+import { checkRecords } from './writers.ts';
 
 needInstalled('docker', 'huey', 'pocketbase');
 
-const ARCHIVE = currentArchive();
+const TARBALL = currentArchive();
 const OLD_ROOT = await checkout(PREVIOUS.commit);
 
 const RUN_POCKETBASE = `docker run -d --restart unless-stopped -p 8090:8090 \
@@ -38,6 +39,7 @@ engineTest(
     name: `two machines and a witness of ${PREVIOUS.version} are upgraded while containers write`,
     engine: 'docker',
     hasWitness: true,
+    hasArchive: true,
     executable: await previousExecutable(),
     applications: [SHOP, POCKETBASE],
   },
@@ -48,6 +50,8 @@ engineTest(
       running.use(new SteadyWriters(application, cluster.hosts)),
     );
     const step = stepsUnder(cluster, loads);
+    await step('write on the old release', () => cluster.holderOf(SHOP.name));
+    const beforeUpgrade = new Date();
     await upgradeNodes(cluster, step);
     await useNewRelease(cluster, step);
     await running.disposeAsync();
@@ -56,6 +60,7 @@ engineTest(
       cluster.report(`${name} has all ${await load.checkAll(await cluster.holderOf(name))}`);
       await inspectVolume(cluster, load.application, new Set());
     }
+    await checkArchive(cluster, [beforeUpgrade, new Date()]);
   },
 );
 
@@ -121,9 +126,37 @@ async function useNewRelease(cluster: EngineCluster, step: Step): Promise<void> 
   for (const host of cluster.hosts) await host.until(`curl -sf ${urlOf(SHOP, host)}${SHOP.health}`);
 }
 
+/** Checks that the archive has one past, and each volume as it was at each of the times. */
+async function checkArchive(cluster: EngineCluster, times: readonly Date[]): Promise<void> {
+  const [n1] = cluster.hosts;
+  for (const { name, databases } of cluster.plan.applications) {
+    const latest = await cluster.holderOf(name);
+    const { record } = cluster.writesTo(name).at(-1) ?? assert.fail(`${latest.id} has no record`);
+    const exported = `rm -rf /out; quorlite volume export ${name} /out --from ${ARCHIVE_URL}`;
+    await n1.until(`${exported} && grep -qF '${record.trimEnd()}' /out/writers`);
+    for (const time of times) {
+      await n1.sh(`${exported} --at ${time.toISOString()}`);
+      for (const path of Object.values(databases))
+        assert.equal(await n1.sh(`sqlite3 /out/${path} 'PRAGMA integrity_check'`), 'ok');
+      const file = await n1.sh('cat /out/writers');
+      const writes = cluster.writesTo(name);
+      const before = writes.filter(({ endedMs }) => endedMs < time.getTime());
+      const after = writes.filter(({ beganMs }) => beganMs > time.getTime());
+      checkRecords(before, file);
+      assert(after.length > 0, `${name} has no record after ${time.toISOString()}`);
+      assert(file.length <= after[0].offset, `${name} has later records`);
+      cluster.report(
+        `the archive has ${before.length} records of ${name} at ${time.toISOString()}`,
+      );
+    }
+  }
+  cluster.note(await n1.sh(`quorlite archive verify ${ARCHIVE_URL}`));
+  assert.doesNotMatch(JSON.stringify((await cluster.status()).problems), /archive|lost-writes/);
+}
+
 async function installExecutable({ machines }: EngineCluster): Promise<void> {
   const [first] = machines;
-  first.copy(ARCHIVE, '/new/archive.tar.gz');
+  first.copy(TARBALL, '/new/archive.tar.gz');
   await first.sh(`cd /new; tar -xf archive.tar.gz quorlite
     ./quorlite init --dir /cluster --executable quorlite`);
   for (const machine of machines) {
