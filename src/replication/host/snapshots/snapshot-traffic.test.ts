@@ -9,6 +9,8 @@ import { ManualClock } from '../../../base/pure/manual-clock.ts';
 import type { Snapshot } from '../../journal/snapshot-file.ts';
 import { SnapshotStore } from '../../journal/snapshots.ts';
 import type { CallHandler, CallResult, Calls, CallRequest } from '../../peer/calls.ts';
+import { helloOf } from '../../peer/transport.suite.ts';
+import type { Transport } from '../../peer/transport.ts';
 import { EMPTY_CONFIG } from '../../raft/config-codec.ts';
 import type { SnapshotMark } from '../../raft/effects.ts';
 import type { Machine, SnapshotOutcome, SnapshotView } from '../../replica/machine.ts';
@@ -45,6 +47,8 @@ class Fixture {
   /** Whether other nodes refuse every chunk. */
   isRefusing = false;
   failure: string | null = null;
+  /** The `Hello.entryFormat` of each connected node. */
+  readonly formats = new Map<string, number>();
   /** The response of other nodes to the last chunk of a snapshot. */
   lastAnswer: SnapshotAnswer = { kind: 'installed' };
   /** The requests sent to other nodes. */
@@ -60,6 +64,7 @@ class Fixture {
     core: {
       commit: MARK.index,
       first: 1,
+      last: MARK.index,
       lastCommand: () => MARK.index,
       config: MARK.config,
       markAt: (index: number) => ({ ...MARK, index }),
@@ -116,6 +121,10 @@ class Fixture {
         });
       },
     } as unknown as Calls,
+    transport: {
+      connected: () =>
+        [...this.formats].map(([id, entryFormat]) => ({ ...helloOf(id, `${id}:1`), entryFormat })),
+    } as unknown as Transport,
     store: this.store,
     clock: this.clock,
     logger: silentLogger,
@@ -321,6 +330,19 @@ test('a leader serves a snapshot request only if it has applied the requested in
   replica.isLeader = true;
   assert.equal(ask(MARK.index), null);
   assert.equal(events.at(-1), 'b true');
+});
+
+test('askForSmallerCopy() asks no leader of release 0.8, which ignores the size', () => {
+  const { formats, questions, replica, traffic } = new Fixture();
+  replica.isLeader = false;
+  formats.set('c', 9).set('a', 8);
+  traffic.askForSmallerCopy();
+  assert.equal(questions.length, 0);
+  traffic.askForCopy(MARK.index);
+  assert.equal(questions.length, 1);
+  formats.set('a', 9);
+  traffic.askForSmallerCopy();
+  assert.equal(questions.length, 2);
 });
 
 test('an interrupted installation resumes only with a verified snapshot', () => {

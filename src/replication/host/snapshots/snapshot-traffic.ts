@@ -33,6 +33,9 @@ const ASK_MS = 500;
 /** Timeout for sending a snapshot to a witness, a node that stores the log but no database. */
 const MARK_MS = 5000;
 
+/** The `Hello.entryFormat` from which a leader reads the size limit of a request for a snapshot. */
+const SMALLER_COPY_FORMAT = 9;
+
 /** The placeholder hash of an empty snapshot, which is sent to nodes that store no database. */
 const NO_HASH = '0'.repeat(64);
 
@@ -165,6 +168,9 @@ export class SnapshotTraffic {
 
   /** Asks for a snapshot beyond the end of the log, of at most half the size of the state. */
   askForSmallerCopy(): void {
+    const { leader } = this.#replica.leadership;
+    const hello = this.#transport.connected().find(({ id }) => id === leader);
+    if (hello === undefined || hello.entryFormat < SMALLER_COPY_FORMAT) return;
     const index = this.#replica.core.last + 1;
     const bytesMax = smallerCopyBytesMax(this.#stateBytes);
     this.#askLeader(new ByteWriter(16).u53(index).u53(bytesMax).copy());
