@@ -111,6 +111,8 @@ export interface HowToStart {
   readonly awakeMax?: number;
   readonly bookkeepingBytesMax?: number;
   readonly openMax?: number;
+  /** How long the opening of a state machine takes. By default, it ends at once. */
+  readonly openingMs?: number;
 }
 
 type LimitName = 'awakeMax' | 'bookkeepingBytesMax' | 'openMax';
@@ -150,6 +152,7 @@ export class TestNode {
   /** Whether `stop` was called. */
   isStopped = false;
   readonly #clock: ManualClock;
+  readonly #openingMs: number;
 
   constructor(
     id: NodeId,
@@ -160,6 +163,7 @@ export class TestNode {
     const random = new Sfc32(1, id.charCodeAt(0));
     const address = `${id}:1`;
     this.#clock = clock;
+    this.#openingMs = options.openingMs ?? 0;
     this.disk = disk;
     this.storage = openStorage({
       disk,
@@ -229,7 +233,8 @@ export class TestNode {
         restored: (group) => this.storage.restored(group),
         openMachine: (group, done) => {
           if (group !== CLUSTER_GROUP) this.openMachines.add(this.machine(group));
-          done(null, this.machine(group));
+          if (this.#openingMs === 0) done(null, this.machine(group));
+          else clock.after(this.#openingMs, () => done(null, this.machine(group)));
         },
         vacateGroup: () => {
           throw new Error('These tests place no group');

@@ -195,6 +195,7 @@ export class NodeIdentity {
       this.#newCluster.onCreated();
     const probed = [...own, ...this.#otherClusters.vacated, ...this.#newCluster.asked];
     contacts.connect(this.#hints.apply(members), probed);
+    this.#disconnectRemoved(members);
   }
 
   /** Returns why a node may not become a member, or null. */
@@ -310,6 +311,19 @@ export class NodeIdentity {
     const unmoved = members.filter((member) => isAmong(member, this.#stored));
     const isAccepted = ports.transport.connected().some((peer) => isAmong(peer, unmoved));
     if (isAccepted || unmoved.length === 0) this.#movedFrom = null;
+  }
+
+  /**
+   * A removed peer may have been admitted before this node had read its log. The refusal of its
+   * next handshake tells it of the removal. `kept` includes the peers whose grace still lasts.
+   */
+  #disconnectRemoved(kept: readonly Member[]): void {
+    const { transport } = this.#parts.ports;
+    for (const peer of transport.connected()) {
+      if (kept.some(({ incarnation }) => incarnation === peer.incarnation)) continue;
+      if (this.#admitMember(peer)?.startsWith('not-member') === true)
+        transport.disconnect(peer.id, 'the peer was removed from the cluster');
+    }
   }
 
   #admitMember(peer: Hello): ErrorText | null {

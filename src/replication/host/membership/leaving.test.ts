@@ -99,6 +99,28 @@ test('a node that cannot leave reports the refusal, and not a timeout of its las
   assert.deepEqual(errors, [refusal]);
 });
 
+test('a removed node learns of it from a member that has admitted it while starting', () => {
+  const cluster = new TestCluster();
+  const leader = cluster.leaderOf(CLUSTER_GROUP);
+  const [member, removed] = cluster.all().filter((one) => one !== leader) as [TestNode, TestNode];
+  const again = ({ host, disk }: TestNode, openingMs: number): TestNode =>
+    cluster.start(host.self.id, { join: [], bootstrapExpect: 0, openingMs }, disk);
+  removed.stop();
+  const outcomes = remove(leader, removed.host.self.id);
+  cluster.until(() => outcomes.length === 1);
+  assert.deepEqual(outcomes, [null]);
+  // The next write stores that the removal is committed.
+  leader.count(CLUSTER_GROUP, 'x');
+  leader.stop();
+  member.stop();
+  const starting = again(member, 500);
+  const returned = again(removed, 0);
+  cluster.until(() => starting.transport.connected().length === 1);
+  cluster.until(() => returned.stopped.length === 1);
+  assert.match(String(returned.stopped), /was removed from the cluster/);
+  assert.deepEqual([starting.transport.connected(), starting.stopped], [[], []]);
+});
+
 test('a leader that is removed transfers leadership first', () => {
   const cluster = new TestCluster();
   const leader = cluster.leaderOf(CLUSTER_GROUP);
