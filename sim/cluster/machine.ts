@@ -290,7 +290,7 @@ export class Machine {
       beatGroupsMin: hasBeats(this.#world.plan.seed) ? 1 : Infinity,
       transactionLimits: { idleMs: 1000, totalMs: 10_000 },
       journal: {
-        segmentBytes: 65_536,
+        segmentBytes: this.#world.plan.segmentBytes ?? 65_536,
         sync,
         logMemory: {
           allBytes: this.#world.plan.memory?.logs ?? 2 ** 30,

@@ -132,6 +132,8 @@ export interface Plan {
   readonly scrub?: { readonly scrubBytesPerSecond: number; readonly scrubPauseMs: number };
   /** The size at which a log is compacted. */
   readonly compactBytes?: number;
+  /** The size of the journal's files. */
+  readonly segmentBytes?: number;
   /** With this election timeout, holders have the default cut-off. */
   readonly electionTimeoutMs?: number;
   /** Whether the nodes have `--leave-on-stop`. */

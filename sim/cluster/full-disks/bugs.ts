@@ -68,6 +68,11 @@ export const FULL_DISK_BUGS: Readonly<Record<string, Bug>> = {
     'if (shrinks) ',
     'if (false) ',
   ]),
+  'full-disks: a witness keeps its logs in a full journal': bugOf('lone-witness', [
+    'cluster/control/early-checkpoints.ts',
+    'if (node.isWitness) freeJournalOfWitness(node);',
+    '',
+  ]),
   'full-disks: a catalog without room stops the node': bugOf('catalog', [
     'database/open.ts',
     'options.reserve !== undefined;',

@@ -5,7 +5,7 @@
  * - No acknowledged write is lost, and a refused one has no effect.
  * - The report on redundancy counts no node that cannot apply its log.
  * - A node deletes history only if its own disk is short.
- * - While a majority has room, writes go on.
+ * - While a majority has room, writes go on. A witness needs only the files of its journal.
  * - A node that is behind catches up in the room of one copy.
  * - When the other program frees its room, everything catches up without a command.
  */
@@ -171,6 +171,15 @@ export class FullScene {
     for (const machine of this.steps.hosts)
       if ((await this.#reportOf(machine))?.state === 'healthy')
         this.world.violate('room', `${machine.id} reports health, although a voter stays behind`);
+  }
+
+  /** The report says that a witness has discarded writes of the database. */
+  async expectRisk(machine: Machine): Promise<void> {
+    await this.#expectSoon('the report hides what the witness has discarded', async () => {
+      const groups = (await this.#reportOf(machine))?.groups ?? [];
+      const own = groups.find(({ databases }) => databases.includes(ORDERS));
+      return own?.state === 'at-risk' && own.causes.some(({ kind }) => kind === 'no-room');
+    });
   }
 
   /** A node gets all writes so far, and stops saying that it is behind. */

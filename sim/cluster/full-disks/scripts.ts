@@ -21,6 +21,9 @@ const SMALL_WRITES_MAX = 200;
 /** The room for a database of a few pages. It is less than a file of the journal. */
 const SMALL_COPY_BYTES = 50_000;
 
+/** So many small writes fill the files of a journal several times. */
+const JOURNAL_WRITES = 150;
+
 const OFFER_MS = 15_000;
 
 /** So many volumes with long patterns exceed the memory for the catalog's pages. */
@@ -179,6 +182,30 @@ export async function outgrowCatalog(scene: FullScene): Promise<void> {
   await scene.restart([full]);
   await steps.pause(5000);
   if (!scene.reports(full, BEHIND)) world.violate('room', `${full.id} does not say that it waits`);
+  await scene.finish();
+}
+
+/** The standby is down, and the witness has no room beside its files. Writes must go on. */
+export async function fillWitness(scene: FullScene): Promise<void> {
+  const { steps, orders, world } = scene;
+  const { leader } = await prepare(scene, 'sql');
+  const standby = followerOf(scene, leader);
+  const witness = steps.cluster.members.find(({ role }) => role === 'witness');
+  await orders.execute(leader, 'CREATE TABLE filler (data)');
+  standby.crash('kill');
+  // The note of a gap is an empty file, which a simulated disk without a free byte refuses.
+  const leftBytes = steps.draw.pick([1, 4096, SMALL_COPY_BYTES]);
+  scene.diskOf(must(witness, () => 'No witness')).leave(leftBytes);
+  const insert = `INSERT INTO filler VALUES (randomblob(${SMALL_BYTES}))`;
+  for (let left = JOURNAL_WRITES; left > 0; left--) {
+    const told = await orders.execute(leader, insert);
+    if (told === 'done') continue;
+    world.violate('room', `a write beside a full witness is ${told}`);
+    break;
+  }
+  await orders.writeRow(leader, 'request');
+  await scene.expectRisk(leader);
+  standby.start();
   await scene.finish();
 }
 

@@ -12,6 +12,7 @@ import { FullScene } from './scene.ts';
 import {
   fillFollower,
   fillMajority,
+  fillWitness,
   leaveFollowerBehind,
   loseLeaderMeanwhile,
   outgrowCatalog,
@@ -28,6 +29,12 @@ const WITNESSED: Partial<Plan> = { roles: [...voters(2), 'witness'] };
 
 /** The leader keeps all entries that a follower lacks, so it needs to send no snapshot. */
 const LONG_LOGS: Partial<Plan> = { trailingBytes: 8_000_000, missedBytesMax: 10_000_000 };
+
+/**
+ * As on a real node with several databases, the journal's files are full before a log is due, and
+ * the catalog's log takes little of a file.
+ */
+const RARE_COMPACTIONS: Partial<Plan> = { compactBytes: 4_000_000, segmentBytes: 262_144 };
 
 /** A recovery judges the node's disk, on which only the pin keeps an earlier state. */
 const RECOVERED: Partial<Plan> = { recoveries: 1, historyBytesMax: 0, losses: 0 };
@@ -65,6 +72,7 @@ export const FULL_DISK_STORIES: readonly Story[] = [
     (scene) => leaveFollowerBehind(scene, 'sql'),
     WITNESSED,
   ),
+  storyOf('full-disks/lone-witness', EXACT, fillWitness, WITNESSED, RARE_COMPACTIONS),
   storyOf('full-disks/lost-leader', HEAVY, loseLeaderMeanwhile),
   storyOf('full-disks/small-writes', HEAVY, fillMajority),
   storyOf('full-disks/own-data', EXACT, fillFollower, LONG_LOGS),

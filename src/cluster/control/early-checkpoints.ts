@@ -17,6 +17,9 @@ const DUE_BYTES = 4_194_304;
 /** A journal below this part of `--keep-free` is not worth further checkpoints. */
 const JOURNAL_SHARE = 1 / 32;
 
+/** A full witness keeps logs of this part of a file, because the journal can copy so much. */
+const SHORT_LOGS_SHARE = 1 / 8;
+
 /** What a checkpoint needs beside its pages. */
 const OVERHEAD_BYTES = 65_536;
 
@@ -30,6 +33,7 @@ export function checkpointEarly({ node, scope, clock }: Parts): void {
   scope.every(LOOK_MS, () => {
     if (!space.isBelowLine || disks.hangs) return;
     storage.journal.shrink();
+    if (node.isWitness) freeJournalOfWitness(node);
     const isPressing = space.freeBytes < FREE_BYTES.history || node.history.line.threatensUndos;
     if (!isPressing && storage.journal.status().bytes < space.keepFreeBytes * JOURNAL_SHARE) return;
     // The journal can delete a file only when no log needs any of its entries.
@@ -57,4 +61,22 @@ export function checkpointEarly({ node, scope, clock }: Parts): void {
       }
     }
   });
+}
+
+/**
+ * Empties the long logs of a witness whose journal refuses entries. Its handoff then discards what
+ * a node with data lacks, so this waits until writes depend on it, and spares the short logs.
+ */
+function freeJournalOfWitness({ host, opened }: Parts['node']): void {
+  const replicas = host.groups.awakeIds.flatMap((group) => host.groups.replica(group) ?? []);
+  const catalog = host.requests.replica;
+  if (![catalog, ...replicas].some((one) => one?.room.isShort === true)) return;
+  const { journal } = opened.storage;
+  // The first files of a journal are small. Their room may not suffice for a new one.
+  if (opened.space.freeBytes + journal.status().bytes <= journal.segmentBytes) return;
+  let leftBytes = SHORT_LOGS_SHARE * journal.segmentBytes - (catalog?.logBytes ?? 0);
+  for (const replica of replicas.sort((a, b) => a.logBytes - b.logBytes)) {
+    leftBytes -= replica.logBytes;
+    if (leftBytes < 0) replica.compact(0, () => {});
+  }
 }
