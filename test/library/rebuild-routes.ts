@@ -196,5 +196,5 @@ async function inShell(
     await session.add({ sql, line });
     if (mode === 'prompt') await session.flush();
   }
-  await session.finish();
+  await session.finish({ isLast: true });
 }

@@ -25,7 +25,7 @@ export interface RequestSettings {
   readonly signal: AbortSignal | null;
   /** Whether `signal` also cancels and rolls back writes. Costs one extra request per write. */
   readonly stopsWrites: boolean;
-  /** Whether the request ends its script, so that nothing more needs its temporary tables. */
+  /** Whether the request ends its session, so that nothing more needs its temporary tables. */
   readonly isLast?: boolean;
 }
 

@@ -79,6 +79,7 @@ async function run(
   const script = {
     name: 'x.sql',
     source: [text],
+    isLast: true,
     onProgress: () => undefined,
     onCommand: async (line: string) => {
       commands.push(line);

@@ -18,10 +18,14 @@ export interface Script {
   /** The name used in error messages, such as `chinook.sql` or `stdin`. */
   readonly name: string;
   readonly source: AsyncIterable<string> | Iterable<string>;
+  /** Whether the session ends with the script. */
+  readonly isLast: boolean;
   readonly onProgress: OnProgress;
   /** Runs a shell command, which is a line that begins with a dot, such as `.quit`. */
-  readonly onCommand: (line: string) => Promise<Next>;
+  readonly onCommand: (line: string, lineNumber: number) => Promise<Next>;
 }
+
+const QUIT = /^\.(?:quit|exit)\b/i;
 
 /**
  * Runs a script up to its end, a `.quit`, or its first error.
@@ -30,6 +34,7 @@ export interface Script {
  *   and line number. Later statements are not applied.
  */
 export async function runScript(session: Session, script: Script): Promise<void> {
+  const { isLast } = script;
   const reader = new ScriptReader();
   // A script that is read inside a transaction becomes a part of it.
   const isInside = session.plan.begin !== null;
@@ -45,8 +50,8 @@ export async function runScript(session: Session, script: Script): Promise<void>
         continue;
       }
       if (text.startsWith('.') && reader.pending() === null) {
-        await session.flush();
-        if ((await script.onCommand(text.trim())) === 'quit') break;
+        await session.flush({ isLast: isLast && QUIT.test(text) });
+        if ((await script.onCommand(text.trim(), line)) === 'quit') break;
         reader.push('\n');
         continue;
       }
@@ -55,7 +60,7 @@ export async function runScript(session: Session, script: Script): Promise<void>
     }
     const last = reader.finish();
     if (last !== null) await session.add(last);
-    await (isInside ? session.flush() : session.finish());
+    await (isInside ? session.flush() : session.finish({ isLast }));
   } catch (error) {
     if (isInside) session.plan.failTransaction();
     else session.plan.abandon();

@@ -60,7 +60,8 @@ export class Session {
   readonly plan: ScriptPlan = new ScriptPlan();
   readonly #settings: SessionSettings;
   readonly #runner: Runner;
-  #isFinishing = false;
+  /** See `RequestSettings.isLast`. */
+  #isLast = false;
 
   constructor(settings: SessionSettings) {
     this.#settings = settings;
@@ -107,20 +108,20 @@ export class Session {
     if (begins && this.#settings.describe !== null) this.write(`${BEGUN}\n`);
   }
 
-  /** Runs the pending batch, even if it is not full. */
-  async flush(): Promise<void> {
-    await this.#runAll(this.plan.flush());
+  /** Runs the pending batch, even if it is not full. `isLast`: the session ends after it. */
+  async flush({ isLast } = { isLast: false }): Promise<void> {
+    this.#isLast = isLast;
+    try {
+      await this.#runAll(this.plan.flush());
+    } finally {
+      this.#isLast = false;
+    }
   }
 
   /** Runs the remaining statements of a script. Throws if a transaction is still open. */
-  async finish(): Promise<void> {
-    this.#isFinishing = true;
-    try {
-      await this.flush();
-      await this.#runAll(this.plan.finish());
-    } finally {
-      this.#isFinishing = false;
-    }
+  async finish({ isLast }: { readonly isLast: boolean }): Promise<void> {
+    await this.flush({ isLast });
+    await this.#runAll(this.plan.finish());
   }
 
   /** Writes to the current output. */
@@ -167,7 +168,7 @@ export class Session {
   #requestSettings(): RequestSettings {
     const { level, timeoutMs, signal } = this;
     const { stopsWrites } = this.#settings;
-    return { level, timeoutMs, signal, stopsWrites, isLast: this.#isFinishing };
+    return { level, timeoutMs, signal, stopsWrites, isLast: this.#isLast };
   }
 
   async #runAll(requests: readonly PlannedRequest[]): Promise<void> {

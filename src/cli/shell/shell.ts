@@ -12,7 +12,7 @@ import { Output } from './output.ts';
 import { Repl } from './repl.ts';
 import { PLAIN } from './row-format.ts';
 import { markOf } from './script-error.ts';
-import { runScript } from './script-run.ts';
+import { type Next, runScript } from './script-run.ts';
 import { scriptText } from './script-text.ts';
 import { Session } from './session.ts';
 import { TypedLines } from './typed-lines.ts';
@@ -59,12 +59,24 @@ async function runAll(
 ): Promise<void> {
   const { session } = shell;
   session.signal = signal;
-  const onCommand = (line: string): ReturnType<typeof runDotCommand> => runDotCommand(shell, line);
-  const common = { onProgress: () => undefined, onCommand };
+  const onCommand = (line: string): Promise<Next> => runDotCommand(shell, line);
+  const common = { isLast: file === null, onProgress: () => undefined, onCommand };
   if (command !== null) {
-    await runScript(session, { name: 'command', source: [command], ...common });
+    const lineCount = command.trimEnd().split('\n').length;
+    await runScript(session, {
+      ...common,
+      name: 'command',
+      source: [command],
+      onCommand: (line, lineNumber) => {
+        shell.isLastCommand = common.isLast && lineNumber === lineCount;
+        return onCommand(line);
+      },
+    });
   }
-  if (file !== null) (await runFile(shell, file)).finish(countOf(session.statements));
+  if (file !== null) {
+    const progress = await runFile(shell, file, { isLast: true });
+    progress.finish(countOf(session.statements));
+  }
   if (command === null && file === null) {
     const source = scriptText(standardInput(signal));
     await runScript(session, { name: 'stdin', source, ...common });

@@ -13,6 +13,8 @@ export interface Shell {
   readonly absent: Readonly<Record<string, string>>;
   /** Set when the user has asked to exit. */
   isOver: boolean;
+  /** Set if the session ends after the command that is starting. */
+  isLastCommand?: boolean;
 }
 
 /** A shell command that begins with a dot, such as `.tables`. */

@@ -7,7 +7,7 @@ import { piecesOf } from '../../../sdk/api/databases.ts';
 import { save } from '../../backup/save.ts';
 import { loadFile, WARNS } from '../../load/file.ts';
 import { importCommand } from '../import.ts';
-import { runScript } from '../script-run.ts';
+import { runScript, type Script } from '../script-run.ts';
 import { scriptText } from '../script-text.ts';
 import { type DotCommand, runDotCommand, type Shell, joinArguments, refusal } from './command.ts';
 
@@ -18,7 +18,10 @@ export const FILE_COMMANDS: readonly DotCommand[] = [
     usage: 'FILE',
     about: 'Run the statements and commands of FILE',
     run: async (shell, args) => {
-      await runFile(shell, joinArguments(args, '.read', 'a file'));
+      const isLast = shell.isLastCommand === true;
+      // The file's own commands are not the last.
+      shell.isLastCommand = false;
+      await runFile(shell, joinArguments(args, '.read', 'a file'), { isLast });
     },
   },
   {
@@ -89,7 +92,11 @@ export function saveTo(
 }
 
 /** Runs a script file and shows progress. */
-export async function runFile(shell: Shell, file: string): Promise<Progress> {
+export async function runFile(
+  shell: Shell,
+  file: string,
+  { isLast }: Pick<Script, 'isLast'>,
+): Promise<Progress> {
   const { session } = shell;
   const progress = await Progress.of(file);
   const source = createReadStream(file);
@@ -98,6 +105,7 @@ export async function runFile(shell: Shell, file: string): Promise<Progress> {
     await runScript(session, {
       name: file,
       source: scriptText(source),
+      isLast,
       onCommand: (line) => runDotCommand(shell, line),
       onProgress: ({ statements }) => progress.update(source.bytesRead, countOf(statements)),
     });
