@@ -2,6 +2,7 @@ import { Readable } from 'node:stream';
 
 import { isOutcomeUnknown } from '../../base/pure/error-table.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { Session } from '../../database/session/session.ts';
 import { BEGIN, COMMIT, untilError } from '../../sdk/api/open-transaction.ts';
 import { DEFAULTS, sqlRequestOf } from '../../sdk/api/options.ts';
 import type { Outcome, SqlPort, SqlRequest } from '../../sdk/api/port.ts';
@@ -164,6 +165,8 @@ export class Client implements Connection, AsyncDisposable {
     const reply = await this.#session.session.ask({
       statements: [LOAD],
       mayStayOpen: false,
+      leavesTemporary,
+      signal,
       send: async () => {
         const { failure, state: next } = await send({ ...state, keeping: keepingOf(isLast) });
         const isLost = failure === null && next === undefined;
@@ -199,7 +202,11 @@ export class Client implements Connection, AsyncDisposable {
       query: (question) => port.query(asking(question)),
       abandon: (transaction) => port.abandon(transaction),
     };
-    return SessionPort.begin(keeping, SQLITE_SESSION);
+    const abandon = (transaction: string): void => port.abandon(transaction);
+    return new SessionPort(
+      keeping,
+      new Session({ state: SQLITE_SESSION, keepsTemporary: true, abandon }),
+    );
   }
 
   /** Frees the temporary objects. After a failure, the leader does so when it needs the memory. */

@@ -17,7 +17,7 @@ import type { Pin } from '../../sqlite/pages/pins.ts';
 import type { PageVersions } from '../../sqlite/pages/versions.ts';
 import type { DatabaseLimits } from '../../sqlite/request/database-settings.ts';
 import { encodeWork } from '../../sqlite/request/encode.ts';
-import { ENDED, keptIdOf, withKeptId } from '../../sqlite/request/kept-temporary.ts';
+import { ENDED, keptIdOf, undoesUnkept, withKeptId } from '../../sqlite/request/kept-temporary.ts';
 import { takeSession, withSession } from '../../sqlite/request/session-state.ts';
 import type { LocalSqlite } from '../state/local-sqlite.ts';
 import {
@@ -211,7 +211,9 @@ export class Transaction {
     const accept = (written: Written): void => {
       const { temporary } = written;
       if (temporary === undefined || this.#place.kind === 'ended') return answer(written);
-      const refusal = sessions.refusalToKeep(id, temporary, work);
+      const mayChange = written.bodies?.length !== 0 || written.rest !== null;
+      const mustKeep = undoesUnkept(work.session, mayChange);
+      const refusal = mustKeep ? sessions.refusalToKeep(id, temporary) : null;
       if (refusal !== null) return endSession(undo(refusal), ENDED.gone);
       answer(withNextId(written, work, sessions.keep(id, temporary, work)));
     };

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { type ErrorCode, QuorliteError } from '../../base/pure/errors.ts';
+import { ENDED, keptIdOf } from '../../sqlite/request/kept-temporary.ts';
 import { DEFER_KEYS, SQLITE_SESSION } from '../../sqlite/request/session-state.ts';
 import { type Carried, Session } from './session.ts';
 
@@ -47,4 +48,32 @@ test('Session.branch() shares the PRAGMAs, but not the transaction', async () =>
   assert.deepEqual([session.transaction, session.state], [null, state]);
   branch.rollBack();
   assert.deepEqual(session.state, { ...state, switches: [] });
+});
+
+/** Whether a session ends if the last of `texts` fails. The others leave a transaction open. */
+async function ends(
+  texts: readonly string[],
+  code: ErrorCode = 'unknown-outcome',
+): Promise<boolean> {
+  const session = new Session({ abandon: () => {}, state: SQLITE_SESSION, keepsTemporary: true });
+  for (const sql of texts.slice(0, -1)) {
+    const transaction = sql === 'ROLLBACK' ? null : 'token';
+    await session.ask(requestOf(sql, () => Promise.resolve({ transaction })));
+  }
+  const lose = (): Promise<never> => Promise.reject(new QuorliteError(code, 'no'));
+  await assert.rejects(session.ask(requestOf(texts.at(-1) as string, lose)));
+  return keptIdOf(session.state) === ENDED.gone;
+}
+
+test('Session ends only if a lost reply may have named its first temporary objects', async () => {
+  const create = 'CREATE TEMP TABLE t (a)';
+  assert.ok(await ends([create]));
+  assert.ok(await ends(['SELECT 1; /* copy */ create table if not exists "Temp" . t (a)']));
+  assert.ok(await ends(['CREATE VIRTUAL TABLE temp.t USING fts5 (a)']));
+  assert.ok(await ends(['BEGIN', create, 'SELECT 1', 'COMMIT']));
+  assert.ok(!(await ends([create], 'no-leader')));
+  assert.ok(!(await ends(["CREATE TABLE temp (temp DEFAULT 'CREATE TEMP TABLE t')"])));
+  assert.ok(!(await ends(['BEGIN', create])));
+  assert.ok(!(await ends(['BEGIN', create, 'ROLLBACK'])));
+  assert.ok(!(await ends(['BEGIN', create, 'ROLLBACK', 'BEGIN', 'COMMIT'])));
 });

@@ -4,6 +4,7 @@ import type { Statement } from '../../sqlite/request/command.ts';
 import { ENDED, keptIdOf, withKeptId } from '../../sqlite/request/kept-temporary.ts';
 import {
   DEFER_KEYS,
+  hasTemporary,
   mergeSession,
   QUERY_ONLY,
   type SessionState,
@@ -18,6 +19,7 @@ import {
   onlyControl,
   startsWith,
 } from '../../sqlite/text/control.ts';
+import { createsTemporary } from '../../sqlite/text/creates-temporary.ts';
 import { describeLost, type Played, playLost, type Verdict } from './lost-transaction.ts';
 
 /** Errors that reject a request before it runs, and so leave its transaction unchanged. */
@@ -54,6 +56,8 @@ export interface SessionOptions {
   readonly state?: SessionState | undefined;
   /** The transaction to continue. */
   readonly transaction?: SessionTransaction | null;
+  /** Whether the caller asks the leader to keep the session's temporary objects. */
+  readonly keepsTemporary?: boolean;
 }
 
 /** A request of a session. */
@@ -62,6 +66,10 @@ export interface SessionRequest<Reply> {
   readonly mayStayOpen: boolean;
   /** Whether the statements are only described, and not run. */
   readonly describes?: boolean;
+  /** Whether the request may create temporary objects that `statements` do not show. */
+  readonly leavesTemporary?: boolean;
+  /** The signal with which the caller stops waiting for the reply. */
+  readonly signal?: AbortSignal | null;
   /** Sends statements that give as many results as `statements`. */
   readonly send: (carried: Carried, statements: readonly Statement[]) => Promise<Reply>;
   /** Makes the reply to statements that needed no database. Without it, they fail too. */
@@ -80,9 +88,13 @@ export class Session {
   readonly #abandon: SessionOptions['abandon'];
   #shared: { state: SessionState | undefined };
   #transaction: SessionTransaction | null;
+  readonly #keepsTemporary: boolean;
+  /** Whether the open transaction may have created the session's first temporary objects. */
+  #hasBegunTemporary = false;
 
-  constructor({ abandon, state, transaction = null }: SessionOptions) {
+  constructor({ abandon, state, transaction = null, keepsTemporary = false }: SessionOptions) {
     this.#abandon = abandon;
+    this.#keepsTemporary = keepsTemporary;
     this.#shared = { state };
     this.#transaction = transaction;
   }
@@ -122,16 +134,18 @@ export class Session {
     const transaction = held?.kind === 'open' ? held.name : null;
     const shared = this.#shared;
     const before = shared.state;
+    if (transaction === null) this.#hasBegunTemporary = false;
     try {
       const reply = await request.send({ transaction, session: before }, statements);
       const { transaction: name, session: after } = reply;
       this.#follow(request, name);
+      this.#hasBegunTemporary = name !== null && this.#beginsTemporary(request);
       if (before !== undefined && after !== undefined)
         shared.state = mergeSession(shared.state ?? before, { before, after });
       return reply;
     } catch (cause) {
       // The former leader may lead again. It must not run the statements after a refused one.
-      const hasEnded = hasCode(cause, 'session-ended');
+      const hasEnded = hasCode(cause, 'session-ended') || this.#missesFirstId(request, cause);
       if (hasEnded && before !== undefined && keptIdOf(before) !== ENDED.tooLarge)
         shared.state = withKeptId(before, ENDED.gone);
       if (wasRejected(cause)) throw cause;
@@ -184,6 +198,27 @@ export class Session {
 
   get #levels(): Levels {
     return this.#transaction?.levels ?? NO_LEVELS;
+  }
+
+  /** Whether `request`, or its transaction, may create the session's first temporary objects. */
+  #beginsTemporary({ statements, describes, leavesTemporary }: SessionRequest<unknown>): boolean {
+    if (!this.#keepsTemporary || hasTemporary(this.state)) return false;
+    if (this.#hasBegunTemporary || leavesTemporary === true) return true;
+    return describes !== true && statements.some(createsTemporary);
+  }
+
+  /**
+   * Whether the reply that `cause` replaces may have had the first id of the session's temporary
+   * objects. The leader notices a later miss by the outdated id, but without an id it cannot.
+   */
+  #missesFirstId(request: SessionRequest<unknown>, cause: unknown): boolean {
+    if (!isOutcomeUnknown(cause) && request.signal?.aborted !== true) return false;
+    const { statements } = request;
+    const last = statements.at(-1);
+    const rollsBack = last !== undefined && onlyControl(last) === 'rollback';
+    const inside = rollsBack ? statements.slice(0, -1) : statements;
+    if (commitNothing(inside, this.#transaction?.kind === 'open')) return false;
+    return this.#beginsTemporary(request);
   }
 
   /**

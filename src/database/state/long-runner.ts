@@ -20,7 +20,7 @@ import { type PageSource, ReaderFile } from '../../sqlite/pages/reader-file.ts';
 import { DETACHED_SETTINGS, READER_SETTINGS } from '../../sqlite/pages/settings.ts';
 import type { SharedPages } from '../../sqlite/pages/versions.ts';
 import { decodeWork } from '../../sqlite/request/decode.ts';
-import { sessionTooLarge } from '../../sqlite/request/kept-temporary.ts';
+import { sessionTooLarge, undoesUnkept } from '../../sqlite/request/kept-temporary.ts';
 import type { SendPiece } from '../../sqlite/result/rows-writer.ts';
 import type { Connection } from '../../sqlite/wasm/connection.ts';
 import type { Heap, VirtualFile } from '../../sqlite/wasm/files.ts';
@@ -207,7 +207,8 @@ export class LongRunner {
     try {
       for (const request of job.earlier) this.#repeat(request, job, timeoutMs);
       const { temporary, ...outcome } = this.#run(this.#writing, job, timeoutMs);
-      if (temporary?.kind === 'too large' && job.work.session?.keeping === 'or undo')
+      const mayChange = writer.changedBytes > 0 || outcome.kind !== 'done';
+      if (temporary?.kind === 'too large' && undoesUnkept(job.work.session, mayChange))
         throw sessionTooLarge(memoryShare('temporary'));
       const { results, settings } = outcome;
       const written = {

@@ -35,7 +35,9 @@ const GONE =
   'its temporary objects are gone: the leader has changed or was short of memory, the database ' +
   'was replaced, or a reply was lost';
 
-const NO_MEMORY = 'other sessions use all the memory that the leader has for temporary objects';
+const NO_MEMORY =
+  'other sessions use all the memory that the leader has for temporary objects. ' +
+  'Create, use and drop yours in one transaction';
 
 const OTHER_RIGHTS = 'its temporary objects were created with more rights than it has now';
 
@@ -150,9 +152,9 @@ export class TemporarySessions {
     return id === null ? undefined : this.#use(id)?.image;
   }
 
-  /** Returns the error that undoes `work`, if it asks for that and other sessions leave no room. */
-  refusalToKeep(id: string | null, left: LeftTemporary, { session }: Work): QuorliteError | null {
-    if (session?.keeping !== 'or undo' || left.kind !== 'image') return null;
+  /** Returns an error if other sessions leave no room for `left` in place of the image `id`. */
+  refusalToKeep(id: string | null, left: LeftTemporary): QuorliteError | null {
+    if (left.kind !== 'image') return null;
     const addedBytes = left.image.length - (this.imageOf(id)?.length ?? 0);
     return this.#store.makeRoom(addedBytes, this.#clock.now()) ? null : sessionEnded(NO_MEMORY);
   }

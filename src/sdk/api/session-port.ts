@@ -57,6 +57,7 @@ export class SessionPort {
     return this.session.ask({
       statements: question.statements,
       mayStayOpen: question.mayStayOpen,
+      signal: question.signal,
       send: (carried, statements) => this.#port[how]({ ...question, ...carried, statements }),
     });
   }

@@ -96,8 +96,9 @@ export class Stream {
 
   constructor(options: StreamOptions) {
     this.#options = options;
-    const { database, session: state, transaction } = options;
-    this.#session = new Session({ state, transaction, abandon: (name) => database.abandon(name) });
+    const { database, session: state, transaction, keepsTemporary = false } = options;
+    const abandon = (name: string): void => database.abandon(name);
+    this.#session = new Session({ state, transaction, keepsTemporary, abandon });
   }
 
   /** The PRAGMAs and counters of the stream's session, if it has one. */
@@ -295,12 +296,14 @@ export class Stream {
     return reply;
   }
 
-  /** Objects that are created just before the stream closes need not be kept. */
+  /**
+   * A request in the middle of a rebuild must not commit its DROP if its copy cannot be kept.
+   * Objects that are created just before the stream closes need not be kept.
+   */
   #sessionFor({ session }: Carried, { mayStayOpen }: RunOptions): SessionState | undefined {
     if (session === undefined || this.#options.keepsTemporary !== true) return session;
-    return mayStayOpen || keptIdOf(session) !== null
-      ? { ...session, keeping: 'if small' }
-      : session;
+    if (mayStayOpen) return { ...session, keeping: 'or undo' };
+    return keptIdOf(session) === null ? session : { ...session, keeping: 'if small' };
   }
 }
 

@@ -32,6 +32,15 @@ export function keepsTemporary(session: SessionState | null | undefined): boolea
   return session?.keeping !== undefined && !hasTemporary(session);
 }
 
+/**
+ * Whether a request is rolled back if the temporary objects that it leaves cannot be kept.
+ * `mayChange`: it has changed stored data, or has statements left. Otherwise libSQL's clients get
+ * their results, because they often close the stream next, without saying so before.
+ */
+export function undoesUnkept(session: SessionState | undefined, mayChange: boolean): boolean {
+  return session?.keeping === 'or undo' && (mayChange || !session.isLibsql);
+}
+
 /** Returns the error for a session whose temporary objects are gone. */
 export function sessionEnded(reason: string): QuorliteError {
   const remedy =

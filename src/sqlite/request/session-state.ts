@@ -77,7 +77,7 @@ export interface SessionState {
   readonly stopsAtError?: true;
   /**
    * Asks the leader to keep the temporary objects that the request leaves. If they are too large,
-   * the session ends. With `or undo`, the request is then rolled back too.
+   * the session ends. With `or undo`, the request is then rolled back too: see `undoesUnkept`.
    */
   readonly keeping?: 'if small' | 'or undo';
   /** The temporary objects that it remembers. Absent in a state without an extension. */
