@@ -8,7 +8,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { Readable } from 'node:stream';
 import { after, beforeEach, test } from 'node:test';
 
-import { messageOf } from '../../src/base/pure/errors.ts';
+import { messageOf, QuorliteError } from '../../src/base/pure/errors.ts';
 import { runLines } from '../../src/cli/compat/rqlite/lines.ts';
 import { Client } from '../../src/cli/shell/client.ts';
 import { ABSENT, COMMANDS } from '../../src/cli/shell/commands/all.ts';
@@ -18,8 +18,12 @@ import { Output } from '../../src/cli/shell/output.ts';
 import { PLAIN } from '../../src/cli/shell/row-format.ts';
 import { runScript } from '../../src/cli/shell/script-run.ts';
 import { Session } from '../../src/cli/shell/session.ts';
+import { shell as shellCommand } from '../../src/cli/shell/shell.ts';
 import { TypedLines } from '../../src/cli/shell/typed-lines.ts';
+import { ReplicatedDatabase } from '../../src/database/requests/replicated-database.ts';
 import { TemporaryStore } from '../../src/database/state/temporary-store.ts';
+import type { SqlRequest } from '../../src/sdk/api/port.ts';
+import { HttpPort } from '../../src/sdk/remote/http-port.ts';
 import { connect } from '../../src/sdk/remote/index.ts';
 import { portTo } from '../../src/sdk/remote/port-to.ts';
 import { until } from '../cluster/nodes.ts';
@@ -52,6 +56,8 @@ const SAVE_LARGE = SAVE.replace('name', 'name, zeroblob(23000000)');
 const AS_LOAD = 'CREATE TABLE IF NOT EXISTS sqlite_stat1 (tbl, idx, stat);';
 
 const ENDED = /this session has ended.*Open a new session.*database restore/;
+
+const REMEDY = /this session has ended.*and drop .* in one transaction.*Open a new session/;
 
 const STATE = `SELECT group_concat(id || name)
   || (SELECT sql FROM sqlite_schema WHERE name = 'person') AS state FROM person`;
@@ -212,6 +218,130 @@ test('a rebuild is rolled back if other sessions leave no memory for its copy', 
   }
 });
 
+test('the end of a file that the session outlasts does not commit half a rebuild', async () => {
+  const file = join(await cluster.folder(), 'half.sql');
+  await writeFile(file, `${SAVE_LARGE}\n${DROP}\n`);
+  const lines = [`.read ${file}`, CREATE, FILL];
+  await using typed = openShell({ isTyped: true });
+  assert.match(String((await type(typed, lines))[0]), REMEDY);
+  await assertLikeSqlite([]);
+  await using piped = openShell({ isTyped: false });
+  await assert.rejects(run(piped, lines), REMEDY);
+  await assertLikeSqlite([]);
+  await assert.rejects(runShell({ command: lines.join('\n'), file: null }), REMEDY);
+  await assert.rejects(runShell({ command: SAVE_LARGE + DROP, file }), REMEDY);
+  await assertLikeSqlite([]);
+});
+
+test('the last request of a shell may leave a table beyond the limit', async () => {
+  const whole = [SAVE_LARGE, DROP, CREATE, FILL].join('\n');
+  const file = join(await cluster.folder(), 'whole.sql');
+  await writeFile(file, whole);
+  for (const script of [
+    { command: null, file },
+    { command: `SELECT 1 WHERE 0;\n.read ${file}\n`, file: null },
+    { command: `${whole}\n.quit\n`, file: null },
+  ]) {
+    await db.batch([PERSON]);
+    await runShell(script);
+    await assertLikeSqlite(REBUILD);
+  }
+});
+
+test('a whole rebuild at the prompt works if it drops its large copy', async () => {
+  const whole = [SAVE_LARGE, DROP, CREATE, FILL].join(' ');
+  await using shell = openShell({ isTyped: true });
+  assert.match(String(await type(shell, [whole])), REMEDY);
+  await assertLikeSqlite([]);
+  assert.deepEqual(await type(shell, ['.use main', `${whole} DROP TABLE keep;`]), []);
+  await assertLikeSqlite(REBUILD);
+});
+
+for (const lack of ['size', 'memory'])
+  test(`a stream's DROP is rolled back if its copy cannot be kept: ${lack}`, async (t) => {
+    if (lack === 'memory') t.mock.method(TemporaryStore.prototype, 'makeRoom', () => false);
+    const save = lack === 'size' ? SAVE_LARGE : SAVE;
+    using sockets = new DisposableStack();
+    const openers = [
+      () => httpSession(cluster.urls, 'main'),
+      () => socketSession(`ws://${cluster.urls[1]}/dev/main`, sockets),
+    ];
+    for (const open of openers) {
+      for (const requests of [[[save, DROP]], [['BEGIN'], [save], [DROP], ['COMMIT']]]) {
+        const send = await open();
+        const answers = [];
+        for (const request of requests) answers.push(await send(request));
+        await assertLikeSqlite([]);
+        assert.match(JSON.stringify(answers.at(-1)), REMEDY);
+        await send(['ROLLBACK']);
+        assert.match(JSON.stringify(await send([DROP])), ENDED);
+      }
+      // A request is split at a BEGIN that stays open.
+      for (const request of [
+        [save, 'BEGIN', DROP],
+        [save, DROP, 'BEGIN'],
+      ]) {
+        const send = await open();
+        assert.match(JSON.stringify(await send(request)), REMEDY);
+        await send(['COMMIT']);
+        await assertLikeSqlite([]);
+      }
+      const reader = await open();
+      assert.deepEqual((await reader([save, 'SELECT id FROM keep']))[1], { values: '1,2,3' });
+    }
+    // The end of the stream is known here, although it has had a temporary table before.
+    const steps = ['CREATE TEMP TABLE small (a)', [save, DROP, CREATE, FILL].join('')];
+    const requests = steps
+      .slice(Number(lack === 'memory'))
+      .map((sql) => ({ type: 'sequence', sql }));
+    const body = JSON.stringify({ requests: [...requests, { type: 'close' }] });
+    await (await fetch(`http://${cluster.urls[0]}/v2/pipeline`, { method: 'POST', body })).text();
+    await assertLikeSqlite(REBUILD);
+  });
+
+test("a lost reply to a shell's first temporary table ends its session", async (t) => {
+  const lose = (): Promise<never> => Promise.reject(new QuorliteError('unknown-outcome', 'lost'));
+  const { execute } = HttpPort.prototype;
+  for (const [isTyped, line] of [
+    [false, SAVE],
+    [true, SAVE],
+    [false, `BEGIN; ${AS_LOAD} ${SAVE} COMMIT;`],
+  ] as const) {
+    await using shell = openShell({ isTyped });
+    t.mock.method(HttpPort.prototype, 'query', lose);
+    t.mock.method(HttpPort.prototype, 'tryLoad', lose);
+    t.mock.method(HttpPort.prototype, 'execute', function (this: HttpPort, request: SqlRequest) {
+      const reply = execute.call(this, request);
+      return request.mayStayOpen ? reply : reply.then(lose);
+    });
+    assert.match(String(await type(shell, [line])), /outcome is unknown/);
+    t.mock.restoreAll();
+    assert.match(String(await type(shell, [DROP])), ENDED);
+    await assertLikeSqlite([]);
+  }
+});
+
+test("a lost reply to a stream's first temporary table ends its session", async (t) => {
+  using sockets = new DisposableStack();
+  const socket = await socketSession(`ws://${cluster.urls[1]}/dev/main`, sockets);
+  const { execute } = ReplicatedDatabase.prototype;
+  for (const send of [httpSession(cluster.urls, 'main'), socket]) {
+    t.mock.method(
+      ReplicatedDatabase.prototype,
+      'execute',
+      async function (this: ReplicatedDatabase, ...args: Parameters<typeof execute>) {
+        const reply = await execute.apply(this, args);
+        if (args[0].work.statements[0]?.sql !== SAVE) return reply;
+        throw new QuorliteError('unknown-outcome', 'lost');
+      },
+    );
+    assert.deepEqual(await send([SAVE]), [{ error: 'lost' }]);
+    t.mock.restoreAll();
+    assert.match(JSON.stringify(await send([DROP])), ENDED);
+    await assertLikeSqlite([]);
+  }
+});
+
 test('the pages of a dropped table do not count against the limit', async () => {
   const stream = httpSession(cluster.urls, 'main');
   await stream(['CREATE TEMP TABLE small AS SELECT 5', SAVE_LARGE, 'DROP TABLE keep']);
@@ -277,9 +407,17 @@ function run(shell: Shell, lines: readonly string[]): Promise<void> {
   return runScript(shell.session, {
     name: 'script',
     source: [lines.join('\n')],
+    isLast: true,
     onProgress: () => undefined,
     onCommand: (line) => runDotCommand(shell, line),
   });
+}
+
+/** Runs `quorlite shell` with `--command` and `--file`. */
+function runShell(script: { command: string | null; file: string | null }): Promise<number> {
+  const access = { url: cluster.urls.join(), ca: null, cert: null, key: null, insecure: false };
+  const format = { level: 'weak', mode: 'list', formulas: 'keep', timeout: 60_000 } as const;
+  return shellCommand({ ...access, user: null, token: null, db: 'main', ...format, ...script });
 }
 
 /** Asserts that `person` is what `statements` make of it on one connection of SQLite. */
