@@ -109,7 +109,7 @@ export class Session {
   }
 
   /** Runs the pending batch, even if it is not full. `isLast`: the session ends after it. */
-  async flush({ isLast } = { isLast: false }): Promise<void> {
+  async flush({ isLast = false }: { readonly isLast?: boolean } = {}): Promise<void> {
     this.#isLast = isLast;
     try {
       await this.#runAll(this.plan.flush());
