@@ -136,9 +136,7 @@ export const HISTORY_BUGS: Readonly<Record<string, Bug>> = {
   },
   'archive: waits for ever for the store': {
     story: 'script/hung-store',
-    edits: [
-      ['cluster/archive/store.ts', 'withTimeout({ clock, timeoutMs }, request)', 'request()'],
-    ],
+    edits: [['cluster/archive/store.ts', 'deadline.set(timeoutMs);', '']],
   },
   'archive: after a loss, overlooks a base': {
     story: 'script/lost-base',

@@ -30,8 +30,8 @@ export function failingIfVanished(store: ArchiveStore): ArchiveStore {
   return {
     place: store.place,
     has: (name) => confirmed(() => store.has(name), false),
-    get: async (name, range) => {
-      const bytes = await confirmed(() => store.get(name, range), null);
+    get: async (name, range, onProgress) => {
+      const bytes = await confirmed(() => store.get(name, range, onProgress), null);
       if (bytes !== null && (name.startsWith('keys/') || name === SPARES.keys)) keysName = name;
       return bytes;
     },

@@ -100,9 +100,9 @@ export function withObjects(
   return {
     place: store.place,
     has: async (name) => objects.has(name) || (await store.has(name)),
-    get: async (name, range) => {
+    get: async (name, range, onProgress) => {
       const bytes = objects.get(name);
-      if (bytes === undefined) return await store.get(name, range);
+      if (bytes === undefined) return await store.get(name, range, onProgress);
       return range === undefined ? bytes : bytes.subarray(range.offset, range.offset + range.bytes);
     },
     put: (name, content) => store.put(name, content),

@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/pure/clock.ts';
-import { hasCode } from '../../base/pure/errors.ts';
-import { withTimeout } from '../../base/system/waiting.ts';
-import type { ObjectStore } from '../objects/object-store.ts';
+import { abortable } from '../../base/system/abortable.ts';
+import { Alarm } from '../../base/system/scope.ts';
+import type { ObjectStore, OnProgress } from '../objects/object-store.ts';
 
 /** A request of the writer may take this long, plus the time for its bytes at a very slow rate. */
 const ANSWER_MS = 30_000;
@@ -16,19 +16,33 @@ export type OpenStore = (url: string, signal: AbortSignal) => ArchiveStore;
 /** A request has passed its deadline. */
 export class Unanswered extends Error {}
 
-/** Returns a store whose requests fail when they take too long. They may still take effect. */
+/**
+ * Returns a store whose requests fail when they take too long. They may still take effect. The size
+ * of a download is not known in advance, so its time begins again whenever bytes arrive.
+ */
 export function withDeadlines(store: ArchiveStore, clock: Clock): ArchiveStore {
-  const limit = <T>(bytes: number, request: () => Promise<T>): Promise<T> => {
+  const limit = <T>(bytes: number, request: (renew: OnProgress) => Promise<T>): Promise<T> => {
     const timeoutMs = ANSWER_MS + 1000 * Math.floor(bytes / SLOW_BYTES_PER_MS / 1000);
-    return withTimeout({ clock, timeoutMs }, request).catch((cause: unknown) => {
-      if (!hasCode(cause, 'timeout')) throw cause;
-      throw new Unanswered(`the store has not answered for ${timeoutMs / 1000} s`, { cause });
+    const late = new AbortController();
+    const deadline = new Alarm(clock, () => {
+      late.abort(new Unanswered(`the store has not answered for ${timeoutMs / 1000} s`));
     });
+    const renew = (): void => {
+      if (deadline.isSet) deadline.reset(timeoutMs);
+    };
+    deadline.set(timeoutMs);
+    return abortable(() => request(renew), late.signal).finally(() => deadline.cancel());
   };
   return {
     place: store.place,
     has: (name) => limit(0, () => store.has(name)),
-    get: (name, range) => limit(range?.bytes ?? 0, () => store.get(name, range)),
+    get: (name, range, onProgress) =>
+      limit(range?.bytes ?? 0, (renew) =>
+        store.get(name, range, () => {
+          renew();
+          onProgress?.();
+        }),
+      ),
     put: (name, content) => limit(content.bytes, () => store.put(name, content)),
     create: (name, bytes) => limit(bytes.length, () => store.create(name, bytes)),
     remove: (name) => limit(0, () => store.remove(name)),

@@ -5,6 +5,7 @@ import {
   type Creation,
   type ObjectStore,
   type OnObjectSize,
+  type OnProgress,
   type Range,
   rangesOf,
 } from './object-store.ts';
@@ -60,9 +61,10 @@ export class BucketStore implements ObjectStore {
     }
   }
 
-  async get(name: string, range?: Range): Promise<Uint8Array | null> {
-    if (range !== undefined) return this.#client.getRange(this.#prefix + name, range, this.#signal);
-    return (await this.#sendUnlessMissing({ method: 'GET', name }))?.body ?? null;
+  async get(name: string, range?: Range, onProgress?: OnProgress): Promise<Uint8Array | null> {
+    if (range !== undefined)
+      return this.#client.getRange(this.#prefix + name, range, this.#signal, onProgress);
+    return (await this.#sendUnlessMissing({ method: 'GET', name, onProgress }))?.body ?? null;
   }
 
   stream(name: string): Promise<AsyncIterable<Uint8Array> | null> {

@@ -13,6 +13,7 @@ import {
   type Creation,
   type ObjectStore,
   type OnObjectSize,
+  type OnProgress,
   type Range,
   rangesOf,
 } from './object-store.ts';
@@ -42,8 +43,14 @@ export class DirectoryStore implements ObjectStore {
     return this.#thread.call('has', name);
   }
 
-  get(name: string, range?: Range): Promise<Uint8Array | null> {
-    return this.#thread.call('get', name, range ?? null);
+  get(name: string, range?: Range, onProgress?: OnProgress): Promise<Uint8Array | null> {
+    // The calls take turns, so a read also waits while an earlier one makes progress.
+    const listener = (): void => onProgress?.();
+    const { progressListeners } = this.#thread;
+    progressListeners.add(listener);
+    return this.#thread
+      .call('get', name, range ?? null)
+      .finally(() => progressListeners.delete(listener));
   }
 
   /** The file may be the database of another program. Only a node without data reads one. */

@@ -5,8 +5,9 @@ import { watchAtExit } from '../../base/system/blocked-threads.ts';
 import { Alarm } from '../../base/system/scope.ts';
 import { type StartedWorker, startWorker } from '../../base/system/threads.ts';
 import type { DirectoryAnswer, DirectoryCalls, DirectoryData } from './directory-worker.ts';
+import type { OnProgress } from './object-store.ts';
 
-/** A call handles at most a few megabytes, so a directory that takes this long has hung. */
+/** The thread answers after at most a few megabytes, so one that takes this long has hung. */
 const ANSWER_MS = 30_000;
 
 /** Options of `DirectoryThread`. */
@@ -18,6 +19,8 @@ export interface DirectoryOptions {
 
 /** Runs the calls for one directory in order, on a thread that it starts when it is needed. */
 export class DirectoryThread {
+  /** Called after each piece of a long read. */
+  readonly progressListeners: Set<OnProgress> = new Set();
   readonly #directory: string;
   readonly #options: DirectoryOptions;
   /** The calls without an answer, oldest first. */
@@ -52,7 +55,8 @@ export class DirectoryThread {
     const { signal } = this.#options;
     const isBusy = new Int32Array(new SharedArrayBuffer(4));
     const data: DirectoryData = { root: this.#directory, isBusy };
-    const onMessage = (answer: DirectoryAnswer): void => this.#onAnswer(answer);
+    const onMessage = (message: DirectoryAnswer | 'progress'): void =>
+      message === 'progress' ? this.#onProgress() : this.#onAnswer(message);
     const { worker, port } = startWorker('workers/directory', { data, onMessage });
     const stop = (): void => {
       this.#watch();
@@ -70,6 +74,11 @@ export class DirectoryThread {
       this.#watch();
     });
     return { worker, port };
+  }
+
+  #onProgress(): void {
+    this.#watch();
+    for (const listener of this.progressListeners) listener();
   }
 
   #onAnswer(answer: DirectoryAnswer): void {

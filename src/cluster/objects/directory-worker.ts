@@ -43,6 +43,9 @@ export type DirectoryAnswer = { readonly result: unknown } | { readonly failure:
 
 const NAMES_PER_BATCH = 1000;
 
+/** A longer read sends the message `progress` after each piece, which renews its time limit. */
+const READ_PIECE_BYTES = 1_048_576;
+
 /** The errors of a file system without hard links. */
 const NO_LINKS = new Set(['EPERM', 'ENOTSUP', 'ENOSYS', 'EISDIR']);
 
@@ -54,8 +57,7 @@ const unfinished = new Set<string>();
 
 const CALLS: DirectoryCalls = {
   has: (name) => unlessAbsent(name, (file) => fs.statSync(file)) !== null,
-  get: (name, range) =>
-    unlessAbsent(name, (file) => (range === null ? fs.readFileSync(file) : read(file, range))),
+  get: (name, range) => unlessAbsent(name, (file) => read(file, range)),
   list: (folder) => {
     const files = unlessAbsent(folder, (file) => fs.readdirSync(file)) ?? [];
     return Array.from({ length: Math.ceil(files.length / NAMES_PER_BATCH) }, (_, at) =>
@@ -124,18 +126,21 @@ function pathOf(name: string): string {
   return path.join(root, name);
 }
 
-function read(file: string, { offset, bytes }: Range): Uint8Array {
+function read(file: string, range: Range | null): Uint8Array {
   const descriptor = fs.openSync(file, 'r');
   try {
+    const { offset, bytes } = range ?? { offset: 0, bytes: fs.fstatSync(descriptor).size };
     const piece = new Uint8Array(bytes);
     let filled = 0;
     // A network drive can return fewer bytes than the file has.
     while (filled < bytes) {
-      const count = fs.readSync(descriptor, piece, filled, bytes - filled, offset + filled);
+      if (filled >= READ_PIECE_BYTES) port.postMessage('progress');
+      const wanted = Math.min(READ_PIECE_BYTES, bytes - filled);
+      const count = fs.readSync(descriptor, piece, filled, wanted, offset + filled);
       if (count === 0) break;
       filled += count;
     }
-    return piece.slice(0, filled);
+    return filled === bytes ? piece : piece.slice(0, filled);
   } finally {
     fs.closeSync(descriptor);
   }

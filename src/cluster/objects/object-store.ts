@@ -9,7 +9,7 @@ export interface ObjectStore {
   readonly place: string;
   has(name: string): Promise<boolean>;
   /** Returns an object, or what it has of a range; null if it is missing. */
-  get(name: string, range?: Range): Promise<Uint8Array | null>;
+  get(name: string, range?: Range, onProgress?: OnProgress): Promise<Uint8Array | null>;
   /** The same for an object of any size. The caller must read the pieces, or end the iteration. */
   stream(name: string): Promise<AsyncIterable<Uint8Array> | null>;
   /** Stores an object, and atomically replaces one with this name. */
@@ -26,6 +26,9 @@ export interface ObjectStore {
 
 /** Gets the size of each object in a listing. */
 export type OnObjectSize = (name: string, bytes: number) => void;
+
+/** Called while a request waits, when more bytes have arrived from the store. */
+export type OnProgress = () => void;
 
 /** The result of `create`. With `unsupported`, the store has refused the condition. */
 export type Creation = 'created' | 'exists' | 'unsupported';

@@ -11,7 +11,7 @@ import { hasCode, messageOf } from '../../base/pure/errors.ts';
 import { isError } from '../../base/pure/realms.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import { retry } from '../../base/system/waiting.ts';
-import type { OnObjectSize, Range } from './object-store.ts';
+import type { OnObjectSize, OnProgress, Range } from './object-store.ts';
 import type { BucketPlace } from './places.ts';
 import { type Credentials, loadProvider } from './s3-credentials.ts';
 import { ListingError, ListingProgress, parseListing } from './s3-listing.ts';
@@ -48,6 +48,7 @@ export interface S3Request {
   readonly query?: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Uint8Array;
+  readonly onProgress?: OnProgress | undefined;
 }
 
 /** An error that the service has reported. */
@@ -90,7 +91,7 @@ export class S3Client {
   send(request: S3Request, signal: AbortSignal): Promise<{ body: Buffer; tag: string }> {
     return this.#retry(signal, async () => {
       const response = await this.#open(request, signal);
-      const body = await buffer(response);
+      const body = await buffer(reporting(response, request.onProgress));
       checkNoErrorPage(request.method, body);
       return { body, tag: response.headers.etag ?? '' };
     });
@@ -106,13 +107,18 @@ export class S3Client {
   }
 
   /** Returns what an object has of a range; null if it is missing. */
-  async getRange(name: string, range: Range, signal: AbortSignal): Promise<Uint8Array | null> {
+  async getRange(
+    name: string,
+    range: Range,
+    signal: AbortSignal,
+    onProgress?: OnProgress,
+  ): Promise<Uint8Array | null> {
     const asked = this.#retry(signal, () => this.#askForRange(name, range, signal));
     const part = await this.unlessMissing(name, asked, signal);
     if (part !== 'unproven') return part;
     // HTTP lets a service ignore a range. The whole object has the right bytes in any case.
     const pieces = await this.download(name, signal);
-    return pieces && cut(pieces, range);
+    return pieces && cut(reporting(pieces, onProgress), range);
   }
 
   /** Yields the names that begin with `prefix` and come after `after`, a page at a time. */
@@ -267,6 +273,16 @@ function partIn({
   if (match === null) return null;
   const objectBytes = match[3] === '*' ? Infinity : Number(match[3]);
   return { start: Number(match[1]), end: Number(match[2]) + 1, objectBytes };
+}
+
+async function* reporting(
+  pieces: AsyncIterable<Uint8Array>,
+  onProgress: OnProgress | undefined,
+): AsyncGenerator<Uint8Array> {
+  for await (const piece of pieces) {
+    onProgress?.();
+    yield piece;
+  }
 }
 
 /** Returns a range of the object that `pieces` make up, and reads no further. */

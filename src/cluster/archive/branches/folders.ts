@@ -36,7 +36,7 @@ export function storeOfBranch(store: ArchiveStore, id: BranchId): ArchiveStore {
   return {
     place: store.place,
     has: (name) => store.has(prefix + name),
-    get: (name, range) => store.get(prefix + name, range),
+    get: (name, range, onProgress) => store.get(prefix + name, range, onProgress),
     put: (name, content) => store.put(prefix + name, content),
     create: (name, bytes) => store.create(prefix + name, bytes),
     remove: (name) => store.remove(prefix + name),
