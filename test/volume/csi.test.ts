@@ -86,12 +86,12 @@ test('pods share a volume, each with its own flags, and the rest is refused', as
 async function checkRefusals(kubelet: FakeKubelet): Promise<void> {
   const using = (change: object): object => ({ volume_capability: { ...FOLDER, ...change } });
   const refusals: [fields: object, error: RegExp][] = [
-    [using({ mount: null }), /INVALID_ARGUMENT.*Use volumeMode: Filesystem/],
-    [using({ access_mode: { mode: 5 } }), /INVALID_ARGUMENT.*Use ReadWriteOnce/],
+    [using({ mount: null }), /FAILED_PRECONDITION.*Use volumeMode: Filesystem/],
+    [using({ access_mode: { mode: 5 } }), /FAILED_PRECONDITION.*Use ReadWriteOnce/],
     [using({ access_mode: { mode: 6 } }), /FAILED_PRECONDITION.*ReadWriteOncePod/],
-    [using({ mount: { fs_type: 'ext4' } }), /Remove fsType/],
+    [using({ mount: { fs_type: 'ext4' } }), /FAILED_PRECONDITION.*Remove fsType/],
     [using({ mount: { mount_flags: ['ro,key=secret'] } }), /option "key" is not supported/],
-    [using({ mount: { volume_mount_group: '-1' } }), /fsGroup must be a number/],
+    [using({ mount: { volume_mount_group: '-1' } }), /INVALID_ARGUMENT.*fsGroup must be a number/],
     [{ volume_context: { 'csi.storage.k8s.io/ephemeral': 'true' } }, /an inline volume/],
     [{ volume_id: 'shpo' }, /NOT_FOUND.*no volume "shpo"/],
     [{ volume_id: '../shop' }, /NOT_FOUND/],

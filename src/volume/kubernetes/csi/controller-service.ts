@@ -80,7 +80,8 @@ export function controllerService(volumes: ClusterVolumes, signal: AbortSignal):
         if ((await management.find(message.volume_id)) === null)
           throw unknownVolume(message.volume_id);
         try {
-          for (const capability of message.volume_capabilities) accessOf(capability);
+          for (const capability of message.volume_capabilities)
+            accessOf(capability, 'INVALID_ARGUMENT');
           return { confirmed: message };
         } catch (error) {
           return { message: messageOf(error) };
@@ -96,7 +97,7 @@ async function create(
   signal: AbortSignal,
 ): Promise<object> {
   checkRequired(message, ['name', 'volume_capabilities']);
-  for (const capability of message.volume_capabilities) accessOf(capability);
+  for (const capability of message.volume_capabilities) accessOf(capability, 'INVALID_ARGUMENT');
   const [parameter] = Object.keys({ ...message.parameters, ...message.mutable_parameters });
   if (parameter !== undefined)
     throw unsupported(`there is no parameter ${JSON.stringify(parameter)}. Remove it`);

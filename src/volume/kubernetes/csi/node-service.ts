@@ -85,7 +85,8 @@ function requestOf(message: PublishMessage, kubelet: KubeletFolder): TargetReque
   const { volume_id: volume, target_path: given } = message;
   if (message.volume_context['csi.storage.k8s.io/ephemeral'] === 'true')
     throw unsupported('an inline volume would end with its pod. Use a PersistentVolumeClaim');
-  const access = accessOf(must(message.volume_capability, () => 'No capability'));
+  const capability = must(message.volume_capability, () => 'No capability');
+  const access = accessOf(capability, 'FAILED_PRECONDITION');
   if (!isVolumeName(volume)) throw unknownVolume(volume);
   const path = kubelet.resolveTarget(given);
   if (path === null)

@@ -47,23 +47,27 @@ export function unknownVolume(id: string): CsiError {
   return new CsiError('NOT_FOUND', `there is no volume ${name}. See: quorlite volume list`);
 }
 
-/** @throws {CsiError} `INVALID_ARGUMENT` for whatever a volume does not support */
-export function accessOf({ mount, access_mode: access }: VolumeCapability): TargetAccess {
+/** @throws {CsiError} for whatever a volume does not support, with the call's own `code` */
+export function accessOf(
+  { mount, access_mode: access }: VolumeCapability,
+  code: 'INVALID_ARGUMENT' | 'FAILED_PRECONDITION',
+): TargetAccess {
+  const exceeded = (reason: string): CsiError => new CsiError(code, unsupported(reason).message);
   if (mount === null)
-    throw unsupported('a volume is a folder, not a block device. Use volumeMode: Filesystem');
+    throw exceeded('a volume is a folder, not a block device. Use volumeMode: Filesystem');
   if (access === null || !String(access.mode).startsWith('SINGLE_NODE_'))
-    throw unsupported(
+    throw exceeded(
       'a volume is mounted on one machine at a time. Use ReadWriteOnce or ReadWriteOncePod',
     );
   if (mount.fs_type !== '')
-    throw unsupported(
+    throw exceeded(
       `a volume has its own file system, not ${JSON.stringify(mount.fs_type)}. Remove fsType`,
     );
   const options = mount.mount_flags.flatMap((flag) => flag.split(','));
   const unknown = options.find((option) => !MOUNT_OPTIONS.includes(option));
   // The value of an option may be a secret.
   if (unknown !== undefined)
-    throw unsupported(
+    throw exceeded(
       `the mount option ${JSON.stringify(unknown.replace(/=.*/s, ''))} is not supported. Remove ` +
         `it from the PersistentVolume. Supported: ${MOUNT_OPTIONS.join(', ')}`,
     );
