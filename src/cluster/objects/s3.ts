@@ -169,7 +169,18 @@ export class S3Client {
     range: Range,
     signal: AbortSignal,
   ): Promise<Uint8Array | 'unproven'> {
-    const response = await this.#openRange(name, range, signal);
+    let response = await this.#openRange(name, range, signal);
+    const wholeBytes = Number(response?.headers['content-length']);
+    // Alibaba OSS ignores a range that ends beyond the object.
+    if (
+      response?.statusCode === 200 &&
+      range.offset > 0 &&
+      wholeBytes < range.offset + range.bytes
+    ) {
+      response.destroy();
+      const rest = { offset: range.offset, bytes: wholeBytes - range.offset };
+      response = rest.bytes > 0 ? await this.#openRange(name, rest, signal) : null;
+    }
     if (response === null) {
       // The answer for the first byte has the object's size, which proves the refusal right.
       const first = await this.#openRange(name, { offset: 0, bytes: 1 }, signal);

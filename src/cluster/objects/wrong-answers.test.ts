@@ -114,6 +114,16 @@ test('get() downloads no object to learn that a range is beyond its end', async 
   await assert.rejects(store.get('a', { offset: 9, bytes: 3 }), /status 403/);
 });
 
+test('get() downloads no object if the service ignores a range that ends beyond it', async () => {
+  const store = bucket(({ headers: { range } }, response) => {
+    if (range === undefined) return response.writeHead(403).end();
+    const [start, last] = range.slice('bytes='.length).split('-').map(Number);
+    return last < OBJECT.length ? sendPart(response, start, last + 1) : response.end(OBJECT);
+  });
+  assert.equal(String(await store.get('a', { offset: 8, bytes: 3 })), '89');
+  assert.equal((await store.get('a', { offset: 10, bytes: 3 }))?.length, 0);
+});
+
 test('stream() does not resume with another range, or another version', async () => {
   for (const [start, end, etag] of [
     [0, 10, '"1"'],
