@@ -47,7 +47,13 @@ export const HISTORY_BUGS: Readonly<Record<string, Bug>> = {
   },
   'archive: a writer ignores that another was first': {
     story: 'src/cluster/archive/ownership.test.ts',
-    edits: [[ENCRYPTED, "bytes)) === 'created'", "bytes)) !== 'unsupported'"]],
+    edits: [
+      [
+        ENCRYPTED,
+        'await this.create(name, bytes);',
+        "(await this.create(name, bytes), 'created');",
+      ],
+    ],
   },
   'archive: a takeover calls a group whole that has ended': {
     story: 'script/unarchived-writes',

@@ -199,11 +199,11 @@ export class EncryptedStore {
     return creation;
   }
 
-  /** Stores an object. If `isConditional`, it returns false unless the store has created it. */
-  async add(name: string, bytes: Uint8Array, isConditional: boolean): Promise<boolean> {
-    if (isConditional) return (await this.create(name, bytes)) === 'created';
+  /** Stores an object. Unless `isConditional`, the result is always `created`. */
+  async add(name: string, bytes: Uint8Array, isConditional: boolean): Promise<Creation> {
+    if (isConditional) return await this.create(name, bytes);
     await this.put(name, bytes);
-    return true;
+    return 'created';
   }
 
   /** Yields the names in a folder, some at a time and in any order. */

@@ -19,7 +19,7 @@ import {
   type Step,
 } from './manifest.ts';
 import { encodeObject, type Output } from './objects.ts';
-import { Outdated } from './outdated.ts';
+import { checkCreated, Outdated } from './outdated.ts';
 import { placed, type Reader } from './reader.ts';
 import type { Entries } from './sources.ts';
 
@@ -108,7 +108,7 @@ export class LogWriter {
     const name = numbered('log', step.number);
     if (step.number > (this.#reserved ?? Infinity))
       throw new Outdated('moved', 'the writer has used all its numbers');
-    if (!(await store.add(name, bytes, this.#reserved === null))) throw Outdated.by(name);
+    checkCreated(name, await store.add(name, bytes, this.#reserved === null));
     // No name conflicts with that of another writer then, but each begins with keys of its own.
     const keys = this.#reserved === null ? [] : await store.numbers('keys', store.keys.number);
     if (keys[0] !== undefined) throw Outdated.by(numbered('keys', keys[0]));
@@ -154,9 +154,9 @@ export class LogWriter {
     // If another writer was first, its summary says the same.
     const bytes = encodeObject(this.output, name, header, copies);
     const { store } = this.output;
-    const isAdded = await store.add(name, bytes, this.#reserved === null);
+    const creation = await store.add(name, bytes, this.#reserved === null);
     // The store has refused the request. Without the condition, it succeeds or gives the reason.
-    if (!isAdded && !(await store.has(name))) await store.add(name, bytes, false);
+    if (creation === 'unsupported') await store.add(name, bytes, false);
     this.summarized = manifest.number;
     this.#summaryRows = Object.keys(manifest.databases).length;
     this.#recent = [];

@@ -1,4 +1,5 @@
 import { Serial } from '../../base/system/serial.ts';
+import type { Creation } from '../objects/object-store.ts';
 import { EncryptedStore } from './encrypted-store.ts';
 import type { Keys } from './keys.ts';
 import { OwnObjects } from './own-objects.ts';
@@ -28,10 +29,10 @@ export class OwnedStore extends EncryptedStore {
     await super.put(name, bytes);
   }
 
-  override async add(name: string, bytes: Uint8Array, isConditional: boolean): Promise<boolean> {
-    const isAdded = await this.ownership.add(name, bytes, isConditional);
-    if (isAdded) this.onUpload(name, bytes.length);
-    return isAdded;
+  override async add(name: string, bytes: Uint8Array, isConditional: boolean): Promise<Creation> {
+    const creation = await this.ownership.add(name, bytes, isConditional);
+    if (creation === 'created') this.onUpload(name, bytes.length);
+    return creation;
   }
 
   /** Leaves an object that is not known to belong to this archive. */

@@ -221,3 +221,10 @@ test('a summary that the store refuses does not count as stored', async (t) => {
   await log.summarize();
   assert.deepEqual([log.summarized, objects.has(numbered('index', 2))], [2, true]);
 });
+
+test('a log object that the store refuses is not blamed on another writer', async () => {
+  const plain = memoryStore(await archiveOf(2));
+  const log = await writerOf({ ...plain, create: () => Promise.resolve('unsupported') });
+  await assert.rejects(appendStep(log, {}), Outdated);
+  await assert.rejects(appendStep(log, {}), /has refused a conditional upload of log\/0+3/);
+});

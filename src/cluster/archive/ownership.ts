@@ -15,6 +15,7 @@ import { equalBytes } from '../../base/pure/bytes.ts';
 import { hasCode, QuorliteError } from '../../base/pure/errors.ts';
 import { nullIf } from '../../base/system/failures.ts';
 import type { KeysCopy } from '../catalog/archive-notes.ts';
+import type { Creation } from '../objects/object-store.ts';
 import { type Access, EncryptedStore, numbered, numberOf } from './encrypted-store.ts';
 import { isOfSameArchive } from './keys.ts';
 import type { Step, Summary } from './manifest.ts';
@@ -114,23 +115,24 @@ export class Ownership {
     await this.#proveNewest();
   }
 
-  /** Stores keys, a log object or a summary. Returns false if another object has that name. */
-  async add(name: string, bytes: Uint8Array, isConditional: boolean): Promise<boolean> {
+  /** Stores keys, a log object or a summary. With `exists`, another object has that name. */
+  async add(name: string, bytes: Uint8Array, isConditional: boolean): Promise<Creation> {
     const store = this.#store;
     const isKeys = name.startsWith('keys/');
     const added = { name, bytes: new Uint8Array(isKeys ? bytes : bytes.subarray(0, SAMPLE_BYTES)) };
     // A store may ignore the condition, although it has passed the test.
     const [found] = await Promise.all([this.#find(added), this.prove()]);
-    if (found === 'other') return false;
+    if (found === 'other') return 'exists';
     const isLog = name.startsWith('log/');
     if (isLog) this.#begun = numberOf(name);
     // An earlier attempt may have stored the log object, and then failed.
     const isStored = isLog && found === 'same';
-    if (!isStored && !(await store.add(name, bytes, isConditional))) return false;
+    const creation = isStored ? 'created' : await store.add(name, bytes, isConditional);
+    if (creation !== 'created') return creation;
     await this.#confirm(added);
     if (isKeys) this.#keys = added;
     else this.#onAdded(added);
-    return true;
+    return 'created';
   }
 
   /** Replaces damaged keys or a damaged summary. A proof needs an intact log object. */

@@ -27,7 +27,7 @@ import type { RepairableArchive } from './head-repairs.ts';
 import { ARCHIVE_FORMAT, nextKeys, openKeys } from './keys.ts';
 import { LogWriter } from './log-writer.ts';
 import type { Compress } from './objects.ts';
-import { Outdated } from './outdated.ts';
+import { checkCreated } from './outdated.ts';
 import { OwnedStore } from './owned-store.ts';
 import { Ownership } from './ownership.ts';
 import type { Reader } from './reader.ts';
@@ -110,7 +110,7 @@ export async function takeOver(parts: Parts, options: TakeOver): Promise<TakenAr
   if (keys === null || !keys.isFirst || keys.format < format || restarts) {
     const name = numbered('keys', restarts ? start : (old?.number ?? 0) + 1);
     keys = openKeys(name, nextKeys(old, { ...options, format }, random), options.keys);
-    if (!(await ownership.add(name, encodeText(keys.text), isConditional))) throw Outdated.by(name);
+    checkCreated(name, await ownership.add(name, encodeText(keys.text), isConditional));
   }
   const branch = id === ROOT ? {} : { branch: id };
   const ownKeys: KeysCopy = { place: folder.place, name: keys.name, text: keys.text, ...branch };
