@@ -214,6 +214,30 @@ test("the permission databases gives no database the name of a volume's", async 
     assert.equal((await ask(manager, { method: 'POST', path })).status, 200);
 });
 
+test("the permission databases manages no dropped fork of a volume's files", async () => {
+  const statusOf = async (client: Client, method: string, rest: string): Promise<unknown> =>
+    (await ask(client, { method, path: `/databases/gone${rest}` })).status;
+  await db.databases.fork(METADATA, 'gone');
+  const at = new Date().toISOString();
+  assert.equal(await statusOf(manager, 'DELETE', ''), 401);
+  assert.equal(await statusOf(manager, 'POST', '/rename?to=other'), 401);
+  await db.databases.drop('gone');
+  const statuses = [await statusOf(manager, 'GET', '/history')];
+  for (const rest of [`/fork?to=again&at=${at}`, '/erase', '/restore'])
+    statuses.push(await statusOf(manager, 'POST', rest));
+  assert.deepEqual(statuses, [401, 401, 401, 401]);
+
+  // The name is free, but an erasure takes all dropped databases that have had it.
+  assert.equal(await statusOf(manager, 'PUT', ''), 200);
+  assert.equal(await statusOf(manager, 'GET', '/history'), 200);
+  assert.equal(await statusOf(manager, 'DELETE', ''), 200);
+  assert.equal(await statusOf(manager, 'POST', '/erase'), 401);
+  assert.equal(await statusOf(manager, 'POST', '/restore'), 200);
+  assert.equal(await statusOf(root, 'POST', '/erase'), 200);
+  assert.equal(await statusOf(manager, 'DELETE', ''), 200);
+  assert.equal(await statusOf(manager, 'POST', '/erase'), 200);
+});
+
 test('a load brings back no database that is dropped meanwhile, and lists no other', async () => {
   const headers = { ...loginOf(owner), expect: '100-continue' };
   const backup = await send(root, { method: 'GET', path: '/db/backup?db=shop' });

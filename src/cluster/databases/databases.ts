@@ -12,6 +12,7 @@ import { noData } from '../../database/requests/no-data.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
 import type { NodeReport } from '../../database/requests/report.ts';
 import type { DatabaseStatus } from '../../database/requests/request.ts';
+import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
 import { checkName, keepMain, MAIN } from '../catalog/names.ts';
 import { readOrigin } from '../catalog/origin.ts';
 import type { Catalog, DatabaseRecord } from '../catalog/records.ts';
@@ -24,6 +25,7 @@ import { checkpointEarly } from '../control/early-checkpoints.ts';
 import { isOnAllNodes } from '../control/first-copies.ts';
 import { keepUpMemory } from '../control/memory-upkeep.ts';
 import { reportShortages } from '../control/shortages.ts';
+import { lastHoldersIn } from '../history/holders.ts';
 import type { DatabaseNode } from '../local/database-node.ts';
 import { logCopiesOf, logsOf, type NodeLogs } from '../local/node-logs.ts';
 import type {
@@ -233,6 +235,12 @@ export class NodeDatabases implements DatabaseRegistry {
     isWanted: (name: string) => boolean = () => true,
   ): Promise<readonly DroppedDatabase[]> {
     return await this.#entered.undos.dropped(isWanted);
+  }
+
+  async lastSettings(name: string, timeoutMs: number): Promise<readonly DatabaseSettings[]> {
+    const { agent } = this.#entered;
+    await agent.catchUp(timeoutMs);
+    return lastHoldersIn(agent.catalog, name).map(({ settings }) => settings);
   }
 
   async erase(name: string, timeoutMs: number): Promise<void> {

@@ -18,6 +18,14 @@ export function holdersIn({ databases, retired }: Catalog): DatabaseRecord[] {
   return all.filter(({ name }) => name !== null).sort((a, b) => a.id - b.id);
 }
 
+/** Returns the last group of each database that has the name or ended with it, newest first. */
+export function lastHoldersIn(catalog: Catalog, name: string): DatabaseRecord[] {
+  const last = new Map(holdersIn(catalog).map((record) => [record.lineage, record]));
+  const endOf = ({ endedMs }: DatabaseRecord): number => endedMs ?? Number.MAX_SAFE_INTEGER;
+  const own = [...last.values()].filter((record) => record.name === name);
+  return own.sort((a, b) => endOf(b) - endOf(a) || b.id - a.id);
+}
+
 /** Returns the retired groups by their lineage, oldest first. */
 export function retiredIn({ retired }: Catalog): Map<GroupId, DatabaseRecord[]> {
   const all = [...retired.values()].filter(({ name }) => name !== null);

@@ -157,6 +157,8 @@ export interface DatabaseRegistry {
   commits(name: string, request: CommitsRequest, caller?: Caller): Promise<readonly Commit[]>;
   /** Lists the dropped databases that can be brought back. Call `list` first. */
   dropped(isWanted?: (name: string) => boolean): Promise<readonly DroppedDatabase[]>;
+  /** Returns the settings of each database that has a name or ended with it, newest first. */
+  lastSettings(name: string, timeoutMs: number): Promise<readonly DatabaseSettings[]>;
   /** Deletes the history of the dropped databases of a name. @throws {QuorliteError} if none */
   erase(name: string, timeoutMs: number): Promise<void>;
   /**

@@ -61,7 +61,7 @@ export class VolumeAccess {
   /** The rule for a client that has logged in, and lacks the permission `all`. */
   readonly forUsers: VolumeRule = (permission, database) => {
     if (database === CLUSTER) return null;
-    const isCopy = this.#settingsOf(database)?.copyOf?.includes('/') === false;
+    const isCopy = isCopyOfFiles(this.#settingsOf(database) ?? {});
     const hasFiles = isCopy || isMetadataDatabase(database);
     return hasFiles && DATABASE_PERMISSIONS.includes(permission) ? NEEDS_ALL : null;
   };
@@ -98,4 +98,9 @@ export class VolumeAccess {
     const volume = (settings?.volume ?? settings?.copyOf)?.split('/')[0];
     return volume === undefined ? !isMetadataDatabase(database) : this.volumes.get(volume) === true;
   }
+}
+
+/** Whether a database is a fork of the one with a volume's plain files. */
+export function isCopyOfFiles({ copyOf }: ProtectionSettings): boolean {
+  return copyOf?.includes('/') === false;
 }

@@ -1,6 +1,8 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { DatabaseRegistry } from '../../cluster/local/registry.ts';
+import { CLUSTER } from '../../cluster/users/access.ts';
 import { checkTokenOptions } from '../../cluster/users/token-options.ts';
+import { isCopyOfFiles } from '../../cluster/users/volume-access.ts';
 import { checkSettings } from '../../sqlite/request/database-settings.ts';
 import { BY_CONTENT } from '../common/declarations.ts';
 import { checkRights } from '../common/rights.ts';
@@ -52,6 +54,7 @@ export function databaseRoutes(databases: DatabaseRegistry, answers: Answers): R
       const text = `Unknown resource ${target.path}: use GET /databases/NAME/history`;
       throw new QuorliteError('invalid-request', text);
     }
+    await checkDropped(databases, exchange, 'newest');
     const commits = await databases.commits(name, parameters.past, response);
     answers.json(response, { commits }, parameters.pretty);
   };
@@ -78,9 +81,11 @@ function changeOf(databases: DatabaseRegistry, answers: Answers): Handler {
         answers.empty(response, 200);
         return;
       case 'fork':
+        if (past.at !== null) await checkDropped(databases, exchange, 'newest');
         answers.json(response, await databases.fork(name, to, request), pretty);
         return;
       case 'restore':
+        await checkDropped(databases, exchange, 'newest');
         answers.json(response, await databases.restore(name, request), pretty);
         return;
       case 'move': {
@@ -89,6 +94,7 @@ function changeOf(databases: DatabaseRegistry, answers: Answers): Handler {
         return;
       }
       case 'erase':
+        await checkDropped(databases, exchange, 'all');
         await databases.erase(name, timeoutMs);
         answers.empty(response, 200);
         return;
@@ -123,6 +129,24 @@ function changeOf(databases: DatabaseRegistry, answers: Answers): Handler {
       }
     }
   };
+}
+
+/**
+ * A fork of a volume's files stays protected after its drop, but the router knows only present
+ * databases. `reach` says on which of the databases that have had the name the request acts.
+ *
+ * @throws {QuorliteError} `unauthorized`
+ */
+async function checkDropped(
+  databases: DatabaseRegistry,
+  { access, target, parameters }: Admitted,
+  reach: 'newest' | 'all',
+): Promise<void> {
+  if (access.permits('all', CLUSTER)) return;
+  const { name } = managedPathOf(target);
+  const all = await databases.lastSettings(name, parameters.timeoutMs);
+  const reached = reach === 'all' ? all : all.slice(0, 1);
+  if (reached.some(isCopyOfFiles)) checkRights(access, { on: 'volume' }, name);
 }
 
 /** Returns the path after `/databases/`. With a slash, it is the name of no database. */
