@@ -22,13 +22,15 @@ interface Case {
   readonly volume?: string;
   /** Set if the group is the metadata of the left-out volume `v`, with no usable log. */
   readonly leftOut?: 'unusable' | 'not received';
+  /** Set if the node has no state of the database `a`. */
+  readonly lack?: 'unusable' | 'not received';
   /** Where the node's log ended at an earlier recovery. */
   readonly recoveredAt?: number;
 }
 
 /** Compares catalogs that have two pasts. Returns the plan's rows, and the source of the names. */
 async function planFor(given: Case): Promise<string[]> {
-  const { archived, follows, volume, leftOut, recoveredAt = 10 } = given;
+  const { archived, follows, volume, leftOut, lack, recoveredAt = 10 } = given;
   const point = { index: 10, digest: follows ? 'end' : 'other', clockMs: 1, settings: 0 };
   const end = { ...point, index: 20, digest: 'later' };
   const spans = [spanNamed('span', { point: follows ? point : end, end })];
@@ -37,7 +39,8 @@ async function planFor(given: Case): Promise<string[]> {
   const unmarked = { ...emptyManifest(), cluster: 'c', databases: { [group.lineage]: group } };
   const manifest = { ...unmarked, marks: [{ serial: 1, hash: factsInManifest(unmarked, 'c') }] };
   const row = { id: 2, name: 'a', settings: JSON.stringify({ volume }) };
-  const own = volume === undefined ? [ownSubject('database', 'a', 2)] : [];
+  const database = { ...ownSubject('database', 'a', 2), ...(lack && { state: lack }) };
+  const own = volume === undefined ? [database] : [];
   if (leftOut) own.push({ ...ownSubject('volume', 'v', 2), state: leftOut, remains: [] });
   const log = { name: 'a', lineage: 2, hasCopy: true, clockMs: 1, digest: 'end' };
   const comparison = await compareWithArchive({
@@ -110,6 +113,18 @@ const CASES: Readonly<Record<string, readonly [Case, readonly string[]]>> = {
   'asks about the drop of a damaged volume': [
     { ...DROPPED_VOLUME, leftOut: 'unusable' },
     ['v undecided', 'node'],
+  ],
+  'takes the drop of a database of which the node has nothing': [
+    { archived: { lineage: 'c-2', ...DROPPED }, lack: 'not received' },
+    ['a dropped', 'node'],
+  ],
+  'asks about the drop of a damaged database': [
+    { archived: { lineage: 'c-2', ...DROPPED }, lack: 'unusable' },
+    ['a undecided', 'node'],
+  ],
+  "takes the archive's state of a damaged database": [
+    { archived: { lineage: 'c-2' }, lack: 'unusable' },
+    ['a from archive', 'node'],
   ],
   'asks about a drop if the node has gone on since an earlier recovery': [
     { archived: { lineage: 'c-2', ...DROPPED }, follows: true, recoveredAt: 5 },

@@ -157,10 +157,11 @@ class Comparer {
     // A consistent state of the archive is better than a left-out volume, but a drop may not be.
     const remains = change === 'drop' ? rival?.remains : undefined;
     // Nothing shows what a damaged log has.
-    if (remains !== undefined && rival?.state === 'unusable') pasts = 'two';
+    const dropsDamaged = change === 'drop' && rival?.state === 'unusable';
+    if (dropsDamaged) pasts = 'two';
     if (remains !== undefined && pasts === 'one')
       pasts = await pastsOfRemains(this.#sides.archive.reader, this.#node.survived, remains);
-    const hasOwnPast = own !== null || hasDropped || remains !== undefined;
+    const hasOwnPast = own !== null || hasDropped || dropsDamaged || remains !== undefined;
     const lineages = { lineage, archivedLineage: subject.lineage };
     const choice = { ...subject, ...lineages, change, clockMs, states, warning };
     if (!hasOwnPast || pasts === 'one') {

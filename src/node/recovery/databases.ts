@@ -80,8 +80,13 @@ export async function keepOtherDatabase(
   choice: ArchiveChoice & { readonly otherPast: string },
 ): Promise<void> {
   const { otherPast: name, source, change, lineage } = choice;
-  const [own] = stateIn(parts.own.get(lineage))?.states ?? [];
+  const subject = parts.own.get(lineage);
+  const [own] = stateIn(subject)?.states ?? [];
   if (parts.agent.named.has(name) || (source === 'node' && change === 'drop')) return;
+  if (source === 'archive' && subject?.state === 'unusable') {
+    const loss = `The left-out database ${subject.name} may have diverged`;
+    return await reportLoss(parts, `${loss}, and its files are given up`);
+  }
   const found =
     source === 'archive'
       ? own && (await ownPagesOf(parts, own))

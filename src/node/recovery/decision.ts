@@ -95,7 +95,7 @@ export function twoPastsText({ choices, catalog }: Comparison): string | null {
   return (
     `this node and the archive may have diverged in ${namesText(names)}. ` +
     'The data that you do not choose is kept under another name, ' +
-    'except the files of a left-out volume. ' +
+    'except the files of a left-out volume or database. ' +
     'Choose with --prefer node or --prefer archive'
   );
 }
