@@ -159,6 +159,7 @@ async function containsEnd(logs: ComparedLogs, end: ArchivedEnd): Promise<boolea
   const { databases, retired } = parts.agent.catalog;
   if (await isKnownToContain(parts, end)) return true;
   const record = databases.get(group) ?? retired.get(group);
+  if (record === undefined && (await hasLeftNoEnd(parts, end))) return true;
   if (record === undefined) return false;
   if (record.endedMs !== null) return await isInHistory(logs, record, end);
   const wanted = ancestryInArchive(archived);
@@ -172,6 +173,14 @@ async function containsEnd(logs: ComparedLogs, end: ArchivedEnd): Promise<boolea
     throw error;
   }
   return await isInHistory(logs, record, end);
+}
+
+/**
+ * Whether both sides know an erased or expired group only as release 0.8 has left it. That release
+ * kept no ends, and took such a group for no sign of a set-back.
+ */
+async function hasLeftNoEnd(parts: Parts, { group, archived }: ArchivedEnd): Promise<boolean> {
+  return archived.runs === undefined && (await knownPositionOf(parts, group)) === null;
 }
 
 /** A full list says nothing about the runs that it has dropped. */

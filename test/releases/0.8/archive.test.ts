@@ -25,6 +25,25 @@ test('an upgraded cluster continues its archive, which release 0.8 then refuses'
   assert.equal(await today.restored('main', `--at=${third.time}`), '1,2');
 });
 
+test('an upgraded cluster continues an archive that lacks a restore and an erasure', async () => {
+  await today.reset(third);
+  await old.setDiskBack(third);
+  {
+    using _outage = storage.interrupt();
+    await old.serve();
+    for (const name of ['main', 'shop', 'orders']) await old.insert(name, 3);
+    await old.ask('database', 'restore', 'orders', `--at=${third.time}`);
+    for (const verb of ['drop', 'erase']) await old.ask('database', verb, 'shop', '--yes');
+    await old.killNode();
+  }
+  await today.setDiskBack({ ...third, image: old.path('data') });
+  await today.serve();
+  await today.insert('main', 4);
+  await today.untilRestored('main', '1,2,3,4');
+  assert.deepEqual(await today.problems(), []);
+  assert.deepEqual(await branchSigns(), []);
+});
+
 test('a restored cluster gets a branch and no loss, and release 0.8 refuses that', async () => {
   await today.reset(third);
   await today.serveRestored();
