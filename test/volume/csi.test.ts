@@ -85,6 +85,10 @@ test('pods share a volume, each with its own flags, and the rest is refused', as
 
 async function checkRefusals(kubelet: FakeKubelet): Promise<void> {
   const using = (change: object): object => ({ volume_capability: { ...FOLDER, ...change } });
+  const again = (change: object): object => ({
+    ...using(change),
+    target_path: kubelet.targetOf('writer'),
+  });
   const refusals: [fields: object, error: RegExp][] = [
     [using({ mount: null }), /FAILED_PRECONDITION.*Use volumeMode: Filesystem/],
     [using({ access_mode: { mode: 5 } }), /FAILED_PRECONDITION.*Use ReadWriteOnce/],
@@ -98,6 +102,9 @@ async function checkRefusals(kubelet: FakeKubelet): Promise<void> {
     [{ target_path: '/mnt/other/mount' }, /--kubelet-dir/],
     [{ target_path: `${kubelet.targetOf('writer')}/d/mount` }, /is not a pod's folder/],
     [{ target_path: kubelet.targetOf('reader') }, /ALREADY_EXISTS/],
+    [again({ mount: { mount_flags: ['noexec'] } }), /ALREADY_EXISTS/],
+    [again({ mount: { volume_mount_group: '7' } }), /ALREADY_EXISTS/],
+    [again({ access_mode: { mode: 6 } }), /ALREADY_EXISTS/],
   ];
   for (const [fields, error] of refusals)
     await assert.rejects(kubelet.publish('refused', {}, fields), error);

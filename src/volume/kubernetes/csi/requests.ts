@@ -26,6 +26,9 @@ export interface TargetAccess {
   readonly group: number | null;
 }
 
+/** CSI gives each call its own code for a feature that the volume lacks. */
+type RefusalCode = 'INVALID_ARGUMENT' | 'FAILED_PRECONDITION';
+
 /** Only the first two change anything. Every mount of a volume has the others. */
 const MOUNT_OPTIONS = ['ro', 'noexec', 'rw', 'exec', 'nosuid', 'nodev', 'noatime', 'nodiratime'];
 
@@ -50,9 +53,9 @@ export function unknownVolume(id: string): CsiError {
 /** @throws {CsiError} for whatever a volume does not support, with the call's own `code` */
 export function accessOf(
   { mount, access_mode: access }: VolumeCapability,
-  code: 'INVALID_ARGUMENT' | 'FAILED_PRECONDITION',
+  code: RefusalCode,
 ): TargetAccess {
-  const exceeded = (reason: string): CsiError => new CsiError(code, unsupported(reason).message);
+  const exceeded = (reason: string): CsiError => unsupported(reason, code);
   if (mount === null)
     throw exceeded('a volume is a folder, not a block device. Use volumeMode: Filesystem');
   if (access === null || !String(access.mode).startsWith('SINGLE_NODE_'))
@@ -80,8 +83,8 @@ export function accessOf(
 }
 
 /** Returns the error for a feature that volumes lack. */
-export function unsupported(reason: string): CsiError {
-  return new CsiError('INVALID_ARGUMENT', `quorlite cannot provide this volume: ${reason}`);
+export function unsupported(reason: string, code: RefusalCode = 'INVALID_ARGUMENT'): CsiError {
+  return new CsiError(code, `quorlite cannot provide this volume: ${reason}`);
 }
 
 function groupOf(text: string): number | null {

@@ -161,7 +161,7 @@ export class Targets implements PodTargets {
     const { scope, folders } = this.#ports;
     const target = this.#targets.get(request.path) ?? this.#begin(request);
     if (target.state === 'dead') throw new CsiError('UNAVAILABLE', lossOf(target));
-    if (target.volume !== request.volume || target.isReadOnly !== request.isReadOnly)
+    if (!isSameRequest(target, request))
       throw new CsiError('ALREADY_EXISTS', `${request.path} has another volume, or another mode`);
     if (target.state === 'live') return;
     const { preparation } = target;
@@ -282,6 +282,11 @@ export class Targets implements PodTargets {
 
 /** Ends a preparation that must begin again, after that of a volume with an earlier name. */
 class OutOfOrder extends Error {}
+
+function isSameRequest(one: TargetRequest, other: TargetRequest): boolean {
+  const fields = Object.keys(other) as (keyof TargetRequest)[];
+  return fields.every((field) => one[field] === other[field]);
+}
 
 function withdraw({ state, preparation }: ActiveTarget, reason: string): void {
   if (state === 'waiting') preparation.scope.stop(new CsiError('ABORTED', reason));
