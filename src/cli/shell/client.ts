@@ -2,7 +2,6 @@ import { Readable } from 'node:stream';
 
 import { isOutcomeUnknown } from '../../base/pure/error-table.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
-import { Session } from '../../database/session/session.ts';
 import { BEGIN, COMMIT, untilError } from '../../sdk/api/open-transaction.ts';
 import { DEFAULTS, sqlRequestOf } from '../../sdk/api/options.ts';
 import type { Outcome, SqlPort, SqlRequest } from '../../sdk/api/port.ts';
@@ -202,11 +201,7 @@ export class Client implements Connection, AsyncDisposable {
       query: (question) => port.query(asking(question)),
       abandon: (transaction) => port.abandon(transaction),
     };
-    const abandon = (transaction: string): void => port.abandon(transaction);
-    return new SessionPort(
-      keeping,
-      new Session({ state: SQLITE_SESSION, keepsTemporary: true, abandon }),
-    );
+    return SessionPort.begin(keeping, SQLITE_SESSION, { keepsTemporary: true });
   }
 
   /** Frees the temporary objects. After a failure, the leader does so when it needs the memory. */

@@ -68,8 +68,8 @@ async function runAll(
       name: 'command',
       source: [command],
       onCommand: (line, lineNumber) => {
-        shell.isLastCommand = common.isLast && lineNumber === lineCount;
-        return onCommand(line);
+        const isLast = common.isLast && lineNumber === lineCount;
+        return runDotCommand(shell, line, { isLast });
       },
     });
   }

@@ -21,8 +21,13 @@ export class SessionPort {
   }
 
   /** Begins a session. Without `state`, it has no PRAGMAs and counters of its own. */
-  static begin(port: SqlPort, state?: SessionState): SessionPort {
-    return new SessionPort(port, new Session({ state, abandon: (token) => port.abandon(token) }));
+  static begin(
+    port: SqlPort,
+    state?: SessionState,
+    options: { readonly keepsTemporary?: true } = {},
+  ): SessionPort {
+    const abandon = (token: string): void => port.abandon(token);
+    return new SessionPort(port, new Session({ ...options, state, abandon }));
   }
 
   /** See `Session.branch`. */

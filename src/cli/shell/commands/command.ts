@@ -13,8 +13,14 @@ export interface Shell {
   readonly absent: Readonly<Record<string, string>>;
   /** Set when the user has asked to exit. */
   isOver: boolean;
-  /** Set if the session ends after the command that is starting. */
-  isLastCommand?: boolean;
+}
+
+/** One use of a dot command. */
+export interface Invocation {
+  /** The whole command, as it was typed. */
+  readonly line: string;
+  /** Whether the session ends after the command. */
+  readonly isLast: boolean;
 }
 
 /** A shell command that begins with a dot, such as `.tables`. */
@@ -26,8 +32,7 @@ export interface DotCommand {
   readonly about: string;
   /** Arguments offered by tab completion. */
   readonly words?: readonly string[];
-  /** `line` is the whole command, as it was typed. */
-  readonly run: (shell: Shell, args: readonly string[], line: string) => Promise<void> | void;
+  readonly run: (shell: Shell, args: readonly string[], use: Invocation) => Promise<void> | void;
 }
 
 /**
@@ -35,9 +40,13 @@ export interface DotCommand {
  *
  * @throws {QuorliteError} when there is no such command, or it fails
  */
-export async function runDotCommand(shell: Shell, line: string): Promise<Next> {
+export async function runDotCommand(
+  shell: Shell,
+  line: string,
+  { isLast }: Pick<Invocation, 'isLast'> = { isLast: false },
+): Promise<Next> {
   const [word = '', ...args] = argumentsOf(line);
-  await commandOf(shell, word.toLowerCase()).run(shell, args, line);
+  await commandOf(shell, word.toLowerCase()).run(shell, args, { line, isLast });
   shell.session.output.next();
   return shell.isOver ? 'quit' : 'go on';
 }

@@ -92,7 +92,7 @@ export const DISPLAY_COMMANDS: readonly DotCommand[] = [
     name: '.separator',
     usage: 'TEXT',
     about: 'Set the separator of .import and of the modes csv, list and tabs; \\t is a tab',
-    run: ({ session }, _args, line) => {
+    run: ({ session }, _args, { line }) => {
       // The usual rules for arguments would drop a semicolon and a backslash.
       const [, double, single, bare] = /^\S+\s+(?:"(.+?)";?|'(.+?)';?|(\S+))\s*$/.exec(line) ?? [];
       const text = double ?? single ?? bare;

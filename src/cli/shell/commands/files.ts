@@ -17,10 +17,7 @@ export const FILE_COMMANDS: readonly DotCommand[] = [
     name: '.read',
     usage: 'FILE',
     about: 'Run the statements and commands of FILE',
-    run: async (shell, args) => {
-      const isLast = shell.isLastCommand === true;
-      // The file's own commands are not the last.
-      shell.isLastCommand = false;
+    run: async (shell, args, { isLast }) => {
       await runFile(shell, joinArguments(args, '.read', 'a file'), { isLast });
     },
   },
