@@ -223,10 +223,11 @@ export class FormerChanges {
 
   /** Opens the runs that may go beyond `index`, oldest first. */
   *#runsOf(group: GroupId, index: Index): Generator<ChangeFiles> {
-    const folders = [...(this.#folders.get(group) ?? [])].filter((one) => endOf(one) > index);
-    folders.sort((a, b) => endOf(a) - endOf(b));
-    for (const path of [...folders, this.#place.directoryOf(group)])
-      if (this.#place.disk.exists(path)) yield new ChangeFiles({ ...this.#place, path }, 'reader');
+    const { disk, directoryOf } = this.#place;
+    const folders = this.foldersOf(group).filter(({ end }) => end > index);
+    folders.sort((a, b) => a.end - b.end);
+    for (const { path, end } of [...folders, { path: directoryOf(group), end: Infinity }])
+      if (disk.exists(path)) yield new ChangeFiles({ ...this.#place, path }, 'reader', end);
   }
 
   #add(group: GroupId, folder: string): void {

@@ -81,12 +81,19 @@ export class ChangeFiles {
   readonly #place: HistoryPlace;
   #blocks: Block[] = [];
 
-  /** Scans the files. Their owner deletes those before a gap. @throws {QuorliteError} `disk` */
-  constructor(place: HistoryPlace, role: 'owner' | 'reader' = 'owner') {
+  /**
+   * Scans the files. Their owner deletes those before a gap, and disregards a damaged last block.
+   * That block stays in its file, so a reader of moved files must know at which entry they `end`.
+   *
+   * @throws {QuorliteError} `disk`
+   */
+  constructor(place: HistoryPlace, role: 'owner' | 'reader' = 'owner', end: Index = Infinity) {
     this.#place = place;
     for (const name of place.disk.list(place.path)) {
       if (!NAME.test(name)) continue;
-      const found = blocksOf(place.disk, `${place.path}/${name}`);
+      const found = blocksOf(place.disk, `${place.path}/${name}`).filter(
+        ({ after }) => after < end,
+      );
       const isNext = found[0]?.after === this.#blocks.at(-1)?.through;
       // A crash can leave a new file without a block, which is no gap.
       if (found.length === 0) continue;

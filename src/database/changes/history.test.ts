@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { MemoryDisk } from '../../base/disk/memory-disk.ts';
+import { sizeLeft } from '../../base/disk/read-part.ts';
 import { runTask } from '../../base/disk/task.ts';
 import { silentLogger } from '../../base/pure/logger.ts';
 import { below, Sfc32 } from '../../base/pure/prng.ts';
@@ -11,6 +12,7 @@ import { WatchedProblems } from '../../base/pure/problems/list.suite.ts';
 import { TestClock, testDisk } from '../../replication/journal/harness.suite.ts';
 import { DEFAULT_SETTINGS } from '../../sqlite/request/database-settings.ts';
 import { FormerChanges } from './former-changes.ts';
+import { changeFilePath } from './history-files.ts';
 import { ChangeHistory, type HistoryLimits } from './history.ts';
 import type { ChangeRecord } from './record.ts';
 
@@ -213,6 +215,22 @@ test('changes that snapshots have overtaken are handed over, and share one limit
     changesMaxAgeMs: 0,
   }));
   assert.deepEqual(kept(), [undefined, 9, 101]);
+});
+
+test('a damaged last block does not count as kept after a snapshot', () => {
+  const disk = testDisk(clock);
+  const place = { disk, clock, logger: silentLogger, path: '/data/moved' };
+  const former = new FormerChanges({ ...place, directoryOf: () => '/data' });
+  const history = open(disk, 0);
+  for (const index of [1, 2]) {
+    history.add([recordOf(index)], index);
+    assert.equal(save(history), null);
+  }
+  const path = changeFilePath('/data', 0);
+  disk.flip(path, sizeLeft(disk, path) - 1, 0xff);
+  former.keep(1, '/data');
+  assert.partialDeepStrictEqual(former.filesOf(1), [{ from: 0, to: 1 }]);
+  assert.equal(former.beginning(1, 2), null);
 });
 
 test('changes that cannot be opened do not count as missing', (t) => {
