@@ -5,6 +5,7 @@ import path from 'node:path';
 import { callsInProcesses } from '../compat/failures/calls.ts';
 import { testFailures } from '../compat/failures/table.ts';
 import { run } from '../fault/isolated.ts';
+import { LIBSQL_PYTHON } from './libsql-python.ts';
 
 const SOURCES = path.join(import.meta.dirname, '../compat/failures');
 const BLOCKING = path.join(SOURCES, '../clients/blocking-failures.mjs');
@@ -44,7 +45,7 @@ testFailures({
     const program = path.join(directory, 'calls');
     run('go', 'build', '-C', path.join(SOURCES, 'go'), '-buildvcs=false', '-o', program);
     return {
-      ...callsInProcesses(ending, ['python3', path.join(SOURCES, 'calls.py')], PYTHON_CALLS),
+      ...callsInProcesses(ending, [LIBSQL_PYTHON, path.join(SOURCES, 'calls.py')], PYTHON_CALLS),
       ...callsInProcesses(ending, [program], GO_CALLS),
       ...callsInProcesses(ending, [process.execPath, BLOCKING, directory], NODE_CALLS),
     };

@@ -13,10 +13,11 @@ import { NODE_ORMS, writeThroughFaults } from '../compat/orm-faults.ts';
 import { RECIPES } from '../docs/run.ts';
 import { LibraryCluster } from '../library/nodes.ts';
 import { repetitions } from '../soak.ts';
+import { LIBSQL_PYTHON } from './libsql-python.ts';
 
 assert.equal(skip, false);
-const { status } = spawnSync('python3', ['-c', 'import sqlalchemy_libsql']);
-assert.equal(status, 0, 'This test needs SQLAlchemy: pip install sqlalchemy-libsql');
+const { status } = spawnSync(LIBSQL_PYTHON, ['-c', 'import sqlalchemy_libsql']);
+assert.equal(status, 0, 'This test needs Python 3.13 or older, and: pip install sqlalchemy-libsql');
 
 test('the recipe for SQLAlchemy runs as written', async () => {
   await using cluster = await LibraryCluster.start(1);
@@ -25,11 +26,11 @@ test('the recipe for SQLAlchemy runs as written', async () => {
   const [recipe = ''] =
     /^from sqlalchemy.*?(?=^END)/ms.exec(readFileSync(join(ROOT, RECIPES), 'utf8')) ?? [];
   const program = recipe.replace('127.0.0.1:4001', cluster.urls[0] ?? '');
-  assert.equal((await promisify(execFile)('python3', ['-c', program])).stdout, "['Tea']\n");
+  assert.equal((await promisify(execFile)(LIBSQL_PYTHON, ['-c', program])).stdout, "['Tea']\n");
 });
 
 test('four ORMs write through kills and stops of the leader', (t) => {
   const writer = join(import.meta.dirname, 'sites/orm_writer.py');
-  const orms = { ...NODE_ORMS, sqlalchemy: (url) => ['python3', writer, url] };
+  const orms = { ...NODE_ORMS, sqlalchemy: (url) => [LIBSQL_PYTHON, writer, url] };
   return writeThroughFaults(t, orms, repetitions({ usual: 1, soak: 10 }));
 });
