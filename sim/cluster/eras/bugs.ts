@@ -118,6 +118,10 @@ export const ERA_BUGS: Readonly<Record<string, Bug>> = {
       ['cluster/archive/backlogs.ts', '?? this.#turnedAt', '?? now'],
     ],
   },
+  'eras: the lag ends with a long turn of the writer': {
+    story: 'script/long-turn',
+    edits: [['cluster/archive/archiver.ts', 'isLong ? startedAt : Infinity', 'Infinity']],
+  },
   'eras: a stamp tells which cluster made a name': {
     story: 'script/recovery-ahead',
     edits: [['cluster/archive/catalog-changes.ts', 'start.lastRow === Infinity ?', 'true ?']],

@@ -55,6 +55,23 @@ export async function writeDuringUpload(steps: ScriptSteps): Promise<void> {
   await watchLag(steps);
 }
 
+/** A write comes while an idle writer waits for the store. The lag must outlast that turn. */
+export async function writeDuringLongTurn(steps: ScriptSteps): Promise<void> {
+  const { world } = steps.cluster;
+  await steps.pause(6000);
+  let turns = 0;
+  using _slow = intercept(ArchiveWriter.prototype, 'turn', (turn) => {
+    return async function (this: ArchiveWriter, mayWrite): ReturnType<ArchiveWriter['turn']> {
+      const outcome = await turn.call(this, mayWrite);
+      if (++turns === 1) await world.sleep(8000);
+      return outcome;
+    };
+  });
+  await steps.pause(1000);
+  await steps.demand(steps.first, 'write', ({ db }) => append(db, 1, false));
+  await watchLag(steps);
+}
+
 /** A write comes while a new writer waits for a node that hangs. The lag must include the wait. */
 export async function writeDuringTakeOver(steps: ScriptSteps): Promise<void> {
   const { bucket, world } = steps.cluster;
@@ -135,11 +152,12 @@ export async function loseUploadAnswers(steps: ScriptSteps): Promise<void> {
 /** Compares the reported lag with what the archive lacks, for 15 seconds. */
 async function watchLag(steps: ScriptSteps): Promise<void> {
   const { bucket, world } = steps.cluster;
-  for (let left = 30; left > 0; left--) {
+  for (let left = 150; left > 0; left--) {
     const { lagMs } = must(bucket.writers[0], () => 'No writer');
     const { manifest } = await bucket.read();
     checkLag(world, steps.states, manifest, { lagMs, isCalmSince: () => true });
-    await world.sleep(500);
+    // A wrong lag may last only for the pause between two turns of the writer.
+    await world.sleep(100);
   }
 }
 

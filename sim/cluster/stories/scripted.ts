@@ -28,6 +28,7 @@ import {
   renewSlowly,
   restartLateWriter,
   uploadLate,
+  writeDuringLongTurn,
   writeDuringTakeOver,
   writeDuringUpload,
 } from '../scripted/archive.ts';
@@ -216,6 +217,7 @@ export const SCRIPTED_STORIES: readonly Story[] = [
   scripted('script/lost-keys', ARCHIVE, (steps) => loseObject(steps, 'keys/')),
   scripted('script/lost-log', withBucket(ARCHIVE, 'obeys'), breakLog),
   scripted('script/slow-log', { ...ARCHIVE, clients: [] }, writeDuringUpload),
+  scripted('script/long-turn', { ...ARCHIVE, clients: [] }, writeDuringLongTurn),
   scripted('script/restarted-writer', { ...ARCHIVE, clients: [] }, restartLateWriter),
   scripted('script/rival-writer', { ...ARCHIVE, clients: [] }, meetRival),
   scripted('script/unanswered-uploads', { ...ARCHIVE, clients: [] }, loseUploadAnswers),

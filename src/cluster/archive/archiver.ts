@@ -294,7 +294,8 @@ export class Archiver {
 
   async #turn(shared: Shared, catalog: ReplicatedDatabase, mayWrite: boolean): Promise<Outcome> {
     const { clock, node } = shared.parts;
-    this.#stuckSince = Math.min(this.#stuckSince, clock.now());
+    const startedAt = clock.now();
+    this.#stuckSince = Math.min(this.#stuckSince, startedAt);
     if (node.host.leastFormat >= RUNS_FORMAT) this.#format = ARCHIVE_FORMAT.branches;
     if ((this.#writer?.output.store.keys.format ?? Infinity) < this.#format) this.#dropWriter();
     const writer = this.#writer ?? (await this.#begin(shared, catalog));
@@ -307,7 +308,9 @@ export class Archiver {
       this.#dropWriter();
       return 'full';
     });
-    if (this.#writer === writer) this.#stuckSince = Infinity;
+    // A long turn counts as lag until the next one, which finds the writes of that time.
+    const isLong = clock.now() - startedAt >= USUAL_LAG_MS;
+    if (this.#writer === writer) this.#stuckSince = isLong ? startedAt : Infinity;
     if (writer.isEstablished) this.#displacements.reset();
     if (writer.isWhole) this.#loss = null;
     if (writer.isWhole) this.#setBack.onArchiveWhole();
