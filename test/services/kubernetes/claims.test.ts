@@ -62,7 +62,7 @@ test('a claim that cannot be served gets an event with a remedy', async () => {
   await untilWarning('snapshot', /clone-at/);
   await untilWarning('selector', /without the selector/);
   await untilWarning('typo', /csi.quorlite\/cache/);
-  await untilWarning('class', /without parameters/);
+  await untilWarning('class', /"copies" is unknown.*Correct the StorageClass/);
   await untilWarning('class', /without mountOptions/);
   await kube.apply([claim('typo')]);
   await waitFor('jsonpath={.status.phase}=Bound', 'pvc/typo');
