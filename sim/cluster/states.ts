@@ -6,7 +6,7 @@ import type { ClusterParts } from '../../src/cluster/databases/cluster-parts.ts'
 import { NodeDatabases } from '../../src/cluster/databases/databases.ts';
 import { isWithin, LATEST, type Moment } from '../../src/database/history/moment.ts';
 import { Recorder } from '../../src/database/history/recorder.ts';
-import type { State } from '../../src/database/state/sequence.ts';
+import { Sequence, type State } from '../../src/database/state/sequence.ts';
 import { type BaseFile, DamagedPage, PAGE_BYTES } from '../../src/sqlite/pages/base-file.ts';
 import { toPlain } from '../../src/sqlite/pages/first-page.ts';
 import { PinnedPages } from '../../src/sqlite/pages/versioned-pages.ts';
@@ -78,6 +78,8 @@ export class States {
   /** Like `onReached`, for checks that run beside those of a story. */
   readonly observers: ((group: number, state: Seen, pages: BaseFile) => void)[] = [];
   #groups = new Map<number, Map<number, Seen>>();
+  /** The last entries of transactions that a leader has given up, by their digests. */
+  #abandoned = new Map<string, Moment>();
   /** The states of the clusters that have ended, by the beginning of their ids. */
   readonly #past = new Map<string, States>();
   readonly #parts = new WeakMap<object, ClusterParts>();
@@ -113,6 +115,11 @@ export class States {
     const within = this.of(group).filter((one) => isWithin(one, moment));
     const [last, own] = [within.at(-1), within.find(({ index }) => index === found.index)];
     if (last === undefined && found.index === 0 && found.sum === 0) return null;
+    // A checkpoint after an abandoned transaction has its last index, and the pages from before it.
+    const abandoned = own === undefined ? this.#abandoned.get(found.digest) : undefined;
+    if (abandoned?.index === found.index && isWithin(abandoned, moment))
+      if (last !== undefined && last.index < found.index)
+        return found.sum === last.sum ? null : 'with other pages';
     // Entries that change no page may follow a seal, and not every node gets them.
     if (own === undefined || (own !== last && !own.isSealed))
       return `as entry ${found.index} instead of ${last?.index}`;
@@ -144,6 +151,7 @@ export class States {
   end(cluster: string, keepsGroups: boolean): void {
     const past = new States();
     past.#groups = new Map([...this.#groups].map(([group, states]) => [group, new Map(states)]));
+    past.#abandoned = this.#abandoned;
     this.#past.set(clusterOf(cluster), past);
     if (!keepsGroups) this.#groups = new Map();
   }
@@ -168,6 +176,13 @@ export class States {
       parts.set(this, entered);
       return entered;
     };
+    const [sequence, abandoned] = [Sequence.prototype, this.#abandoned];
+    const abandon = Reflect.get(sequence, 'abandon');
+    sequence.abandon = function (this: Sequence): void {
+      const { digest, index, clockMs } = this.last;
+      abandoned.set(digest, { index, clockMs });
+      abandon.call(this);
+    };
     versions.commit = function (this: PageVersions, version: number): void {
       committed[0] = this;
       commit.call(this, version);
@@ -186,6 +201,7 @@ export class States {
     return () => {
       Object.assign(recorder, { take, begin });
       Object.assign(versions, { commit });
+      Object.assign(sequence, { abandon });
       Object.assign(databases, { enter });
     };
   }
