@@ -54,6 +54,8 @@ export class Site {
   readonly isRestored: boolean;
   readonly client: StorageClient;
   readonly #cluster: Cluster;
+  /** The last `halt` that a newer archive has caused. */
+  #refusal: string | null = null;
 
   constructor({ cluster, storage, nextNumber }: Surroundings, origin: Origin, past: Past) {
     const { world } = cluster;
@@ -62,6 +64,8 @@ export class Site {
     this.isRestored = origin.kind === 'new' && origin.restores !== undefined;
     this.branch = origin.kind === 'new' ? null : origin.image.branch;
     this.client = new StorageClient(world, storage, (branch) => {
+      // A copy refuses writes until it has found that it needs a branch of its own.
+      if (branch !== this.branch && this.halt === this.#refusal) this.halt = null;
       this.branch = branch;
       this.hasUploaded = true;
     });
@@ -94,7 +98,9 @@ export class Site {
 
   /** Whether the cluster has stopped, or refuses writes. */
   get isHalted(): boolean {
-    this.halt ??= this.problems.find(({ kind }) => kind === 'archive-ahead')?.message ?? null;
+    if (this.halt !== null) return true;
+    this.#refusal = this.problems.find(({ kind }) => kind === 'archive-ahead')?.message ?? null;
+    this.halt = this.#refusal;
     return this.halt !== null;
   }
 
