@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 
 import { MemoryDisk } from '../../src/base/disk/memory-disk.ts';
 import { messageOf, QuorliteError } from '../../src/base/pure/errors.ts';
+import { nullIf } from '../../src/base/system/failures.ts';
 import { Archive } from '../../src/cluster/archive/branches/archive.ts';
 import { type BranchId, closingOf, lineOf } from '../../src/cluster/archive/branches/records.ts';
 import { chooseAll, momentIn, spanAt } from '../../src/cluster/archive/choose.ts';
@@ -11,7 +12,7 @@ import { groupsIn, type Keyed } from '../../src/cluster/archive/holders.ts';
 import { clusterOf, groupOf, type Manifest } from '../../src/cluster/archive/manifest.ts';
 import type { Reader } from '../../src/cluster/archive/reader.ts';
 import { rebuildFrom } from '../../src/cluster/archive/restore.ts';
-import { LATEST, type Moment, momentText } from '../../src/database/history/moment.ts';
+import { DOUBTFUL, LATEST, type Moment, momentText } from '../../src/database/history/moment.ts';
 import { PageFile } from '../../src/database/history/page-file.ts';
 import type { Draw } from '../common/random.ts';
 import { isOfLog } from './bucket.ts';
@@ -217,6 +218,8 @@ export class Audit implements Workload {
     const hasGap =
       bucket.gaps > 0 || groups.some(({ spans }) => spans.some((one) => one.isDamaged));
     const mayRefuse = hasGap || !groups.every(isWhole) || world.clocks.mayBeWrong(0);
+    const isDoubtOfClock = (error: unknown): boolean =>
+      world.clocks.mayBeWrong(0) && messageOf(error).startsWith(DOUBTFUL);
     for (const group of this.#draw.shuffle(groups.filter(isWhole)).slice(0, 8)) {
       const { key, namedMs, renames, endedMs } = group;
       const { name, untilMs = endedMs } = renames[0] ?? { name: group.name };
@@ -227,7 +230,9 @@ export class Audit implements Workload {
       if (clockMs + marginMs >= world.clocks.earliestOf(untilMs ?? world.clock.calendar()))
         continue;
       const asked = { ...LATEST, clockMs };
-      const reader = this.#looks.size === 1 ? own : await this.#openAt(asked, branch);
+      const opened = this.#looks.size === 1 ? own : this.#openAt(asked, branch);
+      const reader = await Promise.resolve(opened).catch(nullIf(isDoubtOfClock));
+      if (reader === null) continue;
       const moment = momentIn(reader, asked, world.clock.calendar());
       const chosen = attempt(() => chooseAll(reader, moment).databases);
       // A later cluster may have had writes of that time, which the branch lacks.
