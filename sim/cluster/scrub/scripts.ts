@@ -176,8 +176,16 @@ export function expectNoAlarm({ world, machines }: Cluster): void {
     const alarm = lines.find((line) => alarms.some((start) => line.startsWith(start)));
     if (alarm !== undefined) world.violate('scrub', `${id} has no damage, but says: ${alarm}`);
   }
-  const passes = machines.map(({ running }) => running?.node.databases.scrubber?.report.passes);
-  if (!passes.some(Boolean)) world.violate('scrub', 'no node has ended a pass');
+}
+
+/** The check runs during a story. It cannot be judged afterwards, because all nodes may be gone. */
+export async function expectPass({ world, machines }: Cluster): Promise<void> {
+  await world.sleep(world.plan.workMs);
+  const complaint = await world.eventually(60_000, () => {
+    const passes = machines.map(({ running }) => running?.node.databases.scrubber?.report.passes);
+    return passes.some(Boolean) ? null : 'no node has ended a pass';
+  });
+  world.violate('scrub', complaint);
 }
 
 function expectVerify({ blobs }: ScrubScene, machine: Machine, isWell: boolean): Promise<void> {

@@ -14,6 +14,7 @@ import {
   decayAlone,
   decayEverywhere,
   expectNoAlarm,
+  expectPass,
   leaveDuringPass,
   loseForGood,
   removeIntact,
@@ -55,7 +56,7 @@ function sound(name: string, baseName: string): Story {
     () => `There is no story ${baseName}`,
   );
   const script: Story['script'] = async (cluster, states) => {
-    await base.script(cluster, states);
+    await Promise.all([base.script(cluster, states), expectPass(cluster)]);
     await cluster.world.sleep(5000);
     expectNoAlarm(cluster);
   };
