@@ -162,7 +162,11 @@ export class Targets implements PodTargets {
     const target = this.#targets.get(request.path) ?? this.#begin(request);
     if (target.state === 'dead') throw new CsiError('UNAVAILABLE', lossOf(target));
     if (!isSameRequest(target, request))
-      throw new CsiError('ALREADY_EXISTS', `${request.path} has another volume, or another mode`);
+      throw new CsiError(
+        'ALREADY_EXISTS',
+        `${request.path} has another volume, or other options. Delete the pod, or undo the ` +
+          'change of its PersistentVolume',
+      );
     if (target.state === 'live') return;
     const { preparation } = target;
     preparation.onAsked();
