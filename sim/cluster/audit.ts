@@ -230,8 +230,10 @@ export class Audit implements Workload {
       if (clockMs + marginMs >= world.clocks.earliestOf(untilMs ?? world.clock.calendar()))
         continue;
       const asked = { ...LATEST, clockMs };
-      const opened = this.#looks.size === 1 ? own : this.#openAt(asked, branch);
-      const reader = await Promise.resolve(opened).catch(nullIf(isDoubtOfClock));
+      const reader =
+        this.#looks.size === 1
+          ? own
+          : await this.#openAt(asked, branch).catch(nullIf(isDoubtOfClock));
       if (reader === null) continue;
       const moment = momentIn(reader, asked, world.clock.calendar());
       const chosen = attempt(() => chooseAll(reader, moment).databases);

@@ -116,10 +116,10 @@ export class States {
     const [last, own] = [within.at(-1), within.find(({ index }) => index === found.index)];
     if (last === undefined && found.index === 0 && found.sum === 0) return null;
     // A checkpoint after an abandoned transaction has its last index, and the pages from before it.
-    const abandoned = own === undefined ? this.#abandoned.get(found.digest) : undefined;
-    if (abandoned?.index === found.index && isWithin(abandoned, moment))
-      if (last !== undefined && last.index < found.index)
-        return found.sum === last.sum ? null : 'with other pages';
+    const abandoned = this.#abandoned.get(found.digest);
+    const isAbandoned = abandoned?.index === found.index && isWithin(abandoned, moment);
+    if (isAbandoned && last !== undefined && last.index < found.index)
+      return found.sum === last.sum ? null : 'with other pages';
     // Entries that change no page may follow a seal, and not every node gets them.
     if (own === undefined || (own !== last && !own.isSealed))
       return `as entry ${found.index} instead of ${last?.index}`;
