@@ -25,7 +25,7 @@ export const KERNEL_OPTIONS = 'quiet mitigations=off no_timer_check cryptomgr.no
 export const HEAD = `#!/bin/sh
 set -e
 export PATH=/usr/bin:/usr/sbin HOME=/var/tmp
-fact() { echo "FACT $*."; }
+fact() (name=$1; shift; echo "FACT $name $*.")
 describe_kernel() {
   fact kernel "$(uname -r)"
   fact lacking "$(set +e; exec 2> /dev/null; ${checkingScript(PROC_CHECKS)})"
