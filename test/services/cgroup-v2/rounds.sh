@@ -43,8 +43,9 @@ round() {
   # At a reload, systemd applies its own view of the cgroups again.
   systemctl daemon-reload
   fact "$1-node" "$(echo "$container" | sed -E "s|^$CGROUPS/||; s/(pod|-)[0-9a-f]{32,}/\1ID/g")"
-  fact "$1-watchdog" $(places_of ' keeper$')
-  fact "$1-holder" $(places_of 'INT; read -r _$')
+  # A watchdog's subshell has the same command line. It only watches the node, and may die with it.
+  fact "$1-watchdog" $(places_of --parent "$node" -f ' keeper$')
+  fact "$1-holder" $(places_of -f 'INT; read -r _$')
   fact "$1-problems" $(curl -fsS $URL/status | jq -r '.problems[].kind' | grep cgroup | sort)
 
   # A frozen node cannot store the open files. SIGSTOP would make the watchdog pause the writers.
@@ -86,9 +87,9 @@ lost_files() {
   done
 }
 
-# Prints the cgroups of the processes whose command lines match.
+# Prints the cgroups of the processes that `pgrep` finds with these arguments.
 places_of() {
-  for pid in $(pgrep -f "$1"); do cgroup_of "$pid"; done |
+  for pid in $(pgrep "$@"); do cgroup_of "$pid"; done |
     sed "s|^$container$|container|; s|^$CGROUPS/||" | sort -u
 }
 
