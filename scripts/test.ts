@@ -35,12 +35,15 @@ import { V8_FLAGS } from './testing/v8-flags.ts';
 
 const FIXED_SEED = `--import=${import.meta.resolve('./testing/seed.ts')}`;
 
+const HOUR_LIMIT = '--test-timeout=3600000';
+
 // The time limits only end tests that hang. They are far above what a busy machine needs.
 const FLAGS = {
   units: [...V8_FLAGS, FIXED_SEED, '--test-isolation=none', '--test-timeout=300000'],
   simulated: [...V8_FLAGS, FIXED_SEED, '--test-isolation=none'],
-  integration: ['--test-timeout=900000'],
-  services: ['--test-timeout=3600000'],
+  // In the soak, one test can have 25 times its usual rounds.
+  integration: [process.env['SOAK'] === '1' ? HOUR_LIMIT : '--test-timeout=900000'],
+  services: [HOUR_LIMIT],
 } as const;
 
 /** The time limit of a job. One of low priority can last as long as `--all` on a slow machine. */

@@ -107,6 +107,8 @@ async function runOutside(
   };
   child.stdout?.setEncoding('utf8').on('data', keep);
   child.stderr?.setEncoding('utf8').on('data', keep);
+  // The runner reports a timeout without the test's error, so only this shows how far it came.
+  child.once('error', () => process.stderr.write(`${what.name}:\n${output}`));
   const { promise, resolve, reject } = Promise.withResolvers<number | null>();
   child.once('error', reject).once('close', resolve);
   const code = await promise;

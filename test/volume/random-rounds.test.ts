@@ -32,8 +32,10 @@ async function playRounds(
   for (let seed = first; seed < first + rounds; seed++) {
     const plan = planOf(seed, site.hosts);
     await step(JSON.stringify(plan), async () => {
+      const startMs = performance.now();
       const answers = await playRound(site, writers, plan);
-      process.stderr.write(`Seed ${seed} has passed: ${answers.join()}\n`);
+      const seconds = Math.round((performance.now() - startMs) / 1000);
+      process.stderr.write(`Seed ${seed} has passed after ${seconds} s: ${answers.join()}\n`);
     });
   }
 }
