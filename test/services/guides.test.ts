@@ -19,6 +19,8 @@ import { Network, NETWORK_NEEDS } from '../fault/network.ts';
 import { awaitNoProblems } from './no-problems.ts';
 import { installed } from './volumes/application.ts';
 
+const BASH = ['bash', '--norc', '-ec'];
+
 /** The network's own temporary file system. */
 const ROOT = '/run/netns';
 const HOME = `${ROOT}/home`;
@@ -61,7 +63,7 @@ async function follow(name: string): Promise<void> {
     .filter(({ attribute }) => attribute.startsWith('append='))
     .map(({ attribute, code }) => `cat >> ${attribute.slice(7)} <<'END'\n\n${code}END`);
   const existing = join(import.meta.dirname, 'guides-existing.sh');
-  await run(['bash', '-ec', [`source '${existing}' ${name}`, ...edits].join('\n')]);
+  await run([...BASH, [`source '${existing}' ${name}`, ...edits].join('\n')]);
 
   const machines = await Promise.all(
     specs.map(async ({ prefix, peer, directory }) => {
@@ -71,7 +73,7 @@ async function follow(name: string): Promise<void> {
       const variables = step('prepare')
         .replace('10.0.0.1:4002', peer)
         .replaceAll('10.0.0.', '10.77.0.');
-      const shell = ['nsenter', `--target=${holder.pid}`, '--net', '--mount', 'bash', '-ec'];
+      const shell = ['nsenter', `--target=${holder.pid}`, '--net', '--mount', ...BASH];
       return (code: string): string[] => [...shell, `${variables}cd ~/app\n${code}`];
     }),
   );

@@ -43,7 +43,7 @@ test('a volume leaves a node whose disk hangs, and can return when it is well', 
   for (const at of [0, 1, 2]) {
     disks.set(at, CLOUD_MS);
     machines.environments[at] = disks.environment(at);
-    machines.start(at, VOLUME, ['bash', '-ec', WRITER]);
+    machines.start(at, VOLUME, ['bash', '--norc', '-ec', WRITER]);
   }
   const first = await nextStart(machines);
   await checkWrites(machines, first);

@@ -86,7 +86,7 @@ test('backups by fork beside a busy volume stay above the limit of kubelet', asy
   assert.match(await post(machines, 'drop', { volume: 'empty' }), /"id":null/);
   await says(machines, 'volume mount shop shop --data disk/node');
   await sh(`${home}/shop`, FILES);
-  const writing = promisify(execFile)('bash', ['-ec', WRITER], { cwd: `${home}/shop` });
+  const writing = promisify(execFile)('bash', ['--norc', '-ec', WRITER], { cwd: `${home}/shop` });
   let lowest = 100;
   using _watch = setInterval(() => (lowest = Math.min(lowest, percentFree(machines))), 20);
   for (let round = 0; round < BACKUPS; round++) {

@@ -50,7 +50,7 @@ const APPLICATION = `
 const server = require('node:http').createServer(async (request, response) => {
   const script = await require('node:stream/consumers').text(request);
   const { execFile } = require('node:child_process');
-  execFile('bash', ['-ec', script], { cwd: 'data' }, (error, stdout, stderr) => {
+  execFile('bash', ['--norc', '-ec', script], { cwd: 'data' }, (error, stdout, stderr) => {
     response.statusCode = error === null ? 200 : 500;
     response.end(stdout.trimEnd() + stderr);
   });

@@ -57,7 +57,8 @@ export async function step(name: string, scenario: () => Promise<void>): Promise
 
 /** Runs a shell script in a directory, and returns its output without the last line break. */
 export async function sh(directory: string, script: string): Promise<string> {
-  const words = ['-ec', `cd "$0"\n${script}`, directory];
+  // Node's pipes are sockets, so Bash would take them for a remote login, and run `~/.bashrc`.
+  const words = ['--norc', '-ec', `cd "$0"\n${script}`, directory];
   return (await promisify(execFile)('bash', words, { timeout: 120_000 })).stdout.trimEnd();
 }
 

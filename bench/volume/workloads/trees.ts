@@ -28,7 +28,8 @@ export const TREE_WORK: WorkKind<(typeof ROWS)[number]> = {
     const source = join(tmpdir(), 'source');
     if (!fs.existsSync(source)) writeSource(source, files);
     const timed = async (...words: string[]): Promise<WorkDone> => {
-      const times = await outputOf('-C', folder, 'LC_ALL=C', 'bash', '-ec', TIMED, '-', ...words);
+      const timed = ['bash', '--norc', '-ec', TIMED, '-', ...words];
+      const times = await outputOf('-C', folder, 'LC_ALL=C', ...timed);
       const [began, ended] = times.split('\n');
       return { count: files, ms: 1000 * (Number(ended) - Number(began)) };
     };

@@ -307,6 +307,7 @@ test('client.env works after its folder has moved', async (t) => {
   await init('--add b');
   fs.renameSync(dir, `${dir} 2`);
   const script = '. "$1"; test -f "$QUORLITE_CA"; echo $QUORLITE_URL $QUORLITE_USER';
-  const shown = execFileSync('bash', ['-euc', script, '-bash', `${dir} 2/update-1/client.env`]);
+  const file = `${dir} 2/update-1/client.env`;
+  const shown = execFileSync('bash', ['--norc', '-euc', script, '-bash', file]);
   assert.match(String(shown), /b:4001 admin:\w{32}/);
 });

@@ -100,6 +100,7 @@ export class System implements AsyncDisposable {
       '--uts',
       '--ipc',
       'bash',
+      '--norc',
       '-ec',
       script,
     ];
