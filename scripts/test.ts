@@ -35,6 +35,8 @@ import { V8_FLAGS } from './testing/v8-flags.ts';
 
 const FIXED_SEED = `--import=${import.meta.resolve('./testing/seed.ts')}`;
 
+const IS_SOAK = process.env['SOAK'] === '1';
+
 const HOUR_LIMIT = '--test-timeout=3600000';
 
 // The time limits only end tests that hang. They are far above what a busy machine needs.
@@ -42,7 +44,7 @@ const FLAGS = {
   units: [...V8_FLAGS, FIXED_SEED, '--test-isolation=none', '--test-timeout=300000'],
   simulated: [...V8_FLAGS, FIXED_SEED, '--test-isolation=none'],
   // In the soak, one test can have 25 times its usual rounds.
-  integration: [process.env['SOAK'] === '1' ? HOUR_LIMIT : '--test-timeout=900000'],
+  integration: [IS_SOAK ? HOUR_LIMIT : '--test-timeout=900000'],
   services: [HOUR_LIMIT],
 } as const;
 
@@ -83,8 +85,7 @@ await Promise.all(queues.values().map((jobs) => runJobs(jobs, runJob, capacity))
 const costs = inStoredSeconds(measured, times);
 if (process.argv.includes('--record')) recordCpuSeconds(costs);
 // The soak's repetitions are meant to cost more.
-else if (process.argv.includes('--ci') && process.env['SOAK'] !== '1')
-  failures.push(...describeGrowth(costs, times));
+else if (process.argv.includes('--ci') && !IS_SOAK) failures.push(...describeGrowth(costs, times));
 if (process.argv.includes('--ci')) console.log(describeCosts(measured));
 for (const skip of skips) {
   if (process.argv.includes('--ci') && !isExcused(skip)) failures.push(describeSkip(skip));

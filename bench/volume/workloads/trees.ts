@@ -28,8 +28,8 @@ export const TREE_WORK: WorkKind<(typeof ROWS)[number]> = {
     const source = join(tmpdir(), 'source');
     if (!fs.existsSync(source)) writeSource(source, files);
     const timed = async (...words: string[]): Promise<WorkDone> => {
-      const timed = ['bash', '--norc', '-ec', TIMED, '-', ...words];
-      const times = await outputOf('-C', folder, 'LC_ALL=C', ...timed);
+      const command = ['bash', '--norc', '-ec', TIMED, '-', ...words];
+      const times = await outputOf('-C', folder, 'LC_ALL=C', ...command);
       const [began, ended] = times.split('\n');
       return { count: files, ms: 1000 * (Number(ended) - Number(began)) };
     };
