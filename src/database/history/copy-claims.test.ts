@@ -77,3 +77,21 @@ test('CopyClaims.claim() leaves reserved room, but a renewal does not mind its o
   claims.abandon('a');
   assert.deepEqual(claims.granted, []);
 });
+
+test('CopyClaims.claim() gives out the space that came free after an earlier claim', () => {
+  const huge = { bytes: 1000 * MIB, extraBytes: 0 };
+  const claims = new CopyClaims(new ManualClock());
+  assert.equal(claims.claim('a', NEED, spaceOf(167, 0)), null);
+  assert.equal(claims.claim('b', huge, spaceOf(700, 0))?.roomBytes, 536 * MIB);
+  const enlarged = { bytes: 636 * MIB, extraBytes: 0 };
+  assert.equal(claims.claim('a', enlarged, spaceOf(700, 0)), null);
+});
+
+test('CopyClaims.claim() gives out the room of an earlier claim that was released', () => {
+  const claims = new CopyClaims(new ManualClock());
+  assert.equal(claims.claim('a', NEED, spaceOf(264, 0)), null);
+  assert.equal(claims.claim('b', NEED, spaceOf(264, 0)), null);
+  claims.release('a');
+  assert.equal(claims.claim('c', NEED, spaceOf(264, 0)), null);
+  assert.equal(claims.claim('d', NEED, spaceOf(264, 0))?.roomBytes, 0);
+});

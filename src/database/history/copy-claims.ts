@@ -11,7 +11,7 @@
 
 import { FREE_BYTES, NEARLY_FULL_BYTES } from '../../base/disk/free-space.ts';
 import type { Clock } from '../../base/pure/clock.ts';
-import type { ClaimedRoom } from '../../base/pure/disk-balance.ts';
+import { type ClaimedRoom, unwrittenBytesOf } from '../../base/pure/disk-balance.ts';
 import type { ForkedPast } from './past-floor.ts';
 
 /** A claim outlasts its last renewal by this long, in which a failed copy leaves the disk. */
@@ -88,7 +88,7 @@ export class CopyClaims {
   /** Makes, enlarges or renews a claim. Returns null if the copy has room. */
   claim(token: string, size: CopySize & CopyLimits, space: CopySpace): CopyLack | null {
     const unreserved = space.freeBytes - space.reservedBytes;
-    const unclaimed = Math.min(unreserved, ...this.#current().map((one) => one.leftBytes));
+    const unclaimed = unreserved - unwrittenBytesOf(this.granted, unreserved);
     const claim = this.#claims.get(token) ?? claimIn(space);
     claim.askedBytes = size.bytes + size.extraBytes;
     claim.isOfPast = size.isRestore === true || size.past !== undefined;
