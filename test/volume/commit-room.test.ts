@@ -12,49 +12,17 @@ import type { VolumesStatus } from '../../src/volume/service/reports.ts';
 import type { RoomReport } from '../../src/volume/store/space/account.ts';
 import { poll } from '../cluster/poll.ts';
 import { Machines } from '../cluster/run/machines.ts';
-import { runHere } from './commands.ts';
-import { scriptOf } from './small-site.ts';
-import { IDLE, nextStart, sh, step, VOLUME, volumeTests } from './volume-test.ts';
+import { assertUninterrupted, NODES, startOnSmallDisks } from './small-pair.ts';
+import { sh, step, volumeTests } from './volume-test.ts';
 
 const test = volumeTests(import.meta.filename, 'sqlite3 -version');
 
 const MIB = 1_048_576;
 const FULL = /database or disk is full/;
 
-/** A majority needs both. */
-const NODES = [0, 1];
-
 function insertOf(bytes: number): string {
   const rows = Math.ceil(bytes / MIB);
   return `INSERT INTO t SELECT zeroblob(${MIB}) FROM generate_series(1, ${rows})`;
-}
-
-/** Each page gets four rows, which no compression shortens. */
-function randomRowsOf(table: string, bytes: number): string {
-  const rows = `generate_series(1, ${bytes / 1024})`;
-  return `INSERT INTO ${table} (a, b) SELECT randomblob(50), randomblob(950) FROM ${rows}`;
-}
-
-async function startOnSmallDisks(machines: Machines) {
-  for (const at of NODES) {
-    await sh(machines.path(at), 'mkdir disk; mount -t tmpfs -o size=900m none disk');
-    machines.scripts[at] = await scriptOf(process.env['RELEASE']);
-    machines.start(at, [...VOLUME, '--data', 'disk/node'], IDLE);
-  }
-  const active = await nextStart(machines);
-  const run = (script: string) => sh(machines.path(active, 'data'), script);
-  const sql = (text: string) => run(`sqlite3 app.db "${text}"`);
-  const quorlite = async (at: number, ...words: string[]): Promise<string> => {
-    const { code, stdout, stderr } = await runHere([...words, '--url', machines.url(at)]);
-    assert.equal(code, 0, stdout + stderr);
-    return stdout;
-  };
-  return { active, run, sql, quorlite };
-}
-
-function assertUninterrupted(machines: Machines): void {
-  for (const program of machines.programs)
-    assert.doesNotMatch(String(program?.stderr), /was killed|unexpectedly/);
 }
 
 test('a commit that does not fit is refused, is explained, and deletes no history', async () => {
@@ -124,63 +92,6 @@ test('a commit that does not fit is refused, is explained, and deletes no histor
     assert.equal(await run('stat -c %s app.db'), '8192');
     await run('mv small.db app.db');
     assert.equal(await sql('SELECT a FROM kept'), '7');
-  });
-  assertUninterrupted(machines);
-});
-
-test('a rewrite of 150 MiB in a WAL needs no room for the old pages', async () => {
-  await using machines = await Machines.make(NODES.length);
-  const { active, run, sql, quorlite } = await startOnSmallDisks(machines);
-  /** A node would write this checkpoint only after a minute. */
-  const checkpoint = async (mebibytes: number): Promise<void> => {
-    for (const at of NODES)
-      await poll('a checkpoint', async () => {
-        const answer = await fetch(`${machines.url(at)}/snapshot?db=app`, { method: 'POST' });
-        assert.ok(answer.ok, await answer.text());
-        const used = await sh(machines.path(at), 'du -sm disk/node/databases | cut -f 1');
-        return Number(used) <= mebibytes + 10 || null;
-      });
-  };
-  /** Changes all pages of `t`. An earlier reader then reads them, past the kernel's cache. */
-  const rewriteUnderReader = async (statement: string): Promise<void> => {
-    const digest = "SELECT hex(sha3_query('SELECT rowid, substr(b, -8) FROM t'));";
-    const lines = [
-      `BEGIN; ${digest}`,
-      '.connection 1',
-      '.open app.db',
-      `PRAGMA wal_autocheckpoint = 0; ${statement};`,
-      '.connection 0',
-      '.shell dd if=app.db iflag=nocache count=0 status=none',
-      `${digest} COMMIT; ${digest}`,
-    ];
-    const script = `sqlite3 -bail app.db <<'END'\n${lines.join('\n')}\nEND`;
-    const output = await run(script).catch(async (cause: unknown) => {
-      const files = await sh(machines.root, 'du -m -d 2 -t 4M m?/disk/node');
-      throw new Error(`${await quorlite(active, 'status')}\n${files}`, { cause });
-    });
-    const [first = '', ...later] = output.split('\n');
-    assert.deepEqual(later, ['0', first, first]);
-  };
-  const databaseMebibytes = async () => Math.round(Number(await run('stat -c %s app.db')) / MIB);
-
-  await step('VACUUM of 300 MiB, half of them free, fits on disks of 900 MiB', async () => {
-    await sql('PRAGMA journal_mode = WAL');
-    for (const table of ['old', 't']) {
-      await sql(`CREATE TABLE ${table} (id INTEGER PRIMARY KEY, a, b)`);
-      for (let part = 0; part < 5; part++) await sql(randomRowsOf(table, 30 * MIB));
-    }
-    await sql('PRAGMA secure_delete = OFF; DROP TABLE old');
-    assert.equal(await databaseMebibytes(), 301);
-    await checkpoint(301);
-    await rewriteUnderReader('VACUUM');
-    assert.equal(await databaseMebibytes(), 150);
-  });
-
-  await step('DROP COLUMN in 150 MiB fits into 595 MiB', async () => {
-    await checkpoint(150);
-    for (const at of NODES) await sh(machines.path(at), 'mount -o remount,size=750m disk');
-    await rewriteUnderReader('ALTER TABLE t DROP COLUMN a');
-    assert.equal(await sql('PRAGMA quick_check'), 'ok');
   });
   assertUninterrupted(machines);
 });
