@@ -34,6 +34,9 @@ const WRITE_MS = 30_000;
 const READ_MS = 2000;
 const LOCK_MS = 2000;
 
+/** A snapshot of 100 MiB can take a minute if the node has little memory and shares a core. */
+const CATCH_UP_MS = 120_000;
+
 /** Returns what a node's answer promises. */
 export function toldBy(answer: Answered): Told {
   if (isAcknowledged(answer)) return 'done';
@@ -107,10 +110,8 @@ export class BulkWriter {
 
   /** Waits until a node's own copy has each acknowledged commit. */
   async awaitCopy(at: number): Promise<void> {
-    await this.#site.poll(`the commits on m${at}`, {
-      ask: () => this.isOn(at),
-      fits: (isThere) => isThere,
-    });
+    const question = { ask: () => this.isOn(at), fits: (isThere: boolean) => isThere };
+    await this.#site.poll(`the commits on m${at}`, question, CATCH_UP_MS);
   }
 
   /** Whether it has. @throws as `holds` does */

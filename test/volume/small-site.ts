@@ -235,12 +235,12 @@ export class SmallSite implements AsyncDisposable {
   }
 
   /** Like `pollAnswer`. A timeout shows the large files and the logs of the nodes. */
-  async poll<T>(what: string, { ask, fits }: Parameters<typeof pollAnswer<T>>[1]): Promise<T> {
+  async poll<T>(...[what, { ask, fits }, timeoutMs]: Parameters<typeof pollAnswer<T>>): Promise<T> {
     const checked = (): Promise<T> => {
       this.assertRunning();
       return ask();
     };
-    return await pollAnswer(what, { ask: checked, fits }).catch((cause: unknown) => {
+    return await pollAnswer(what, { ask: checked, fits }, timeoutMs).catch((cause: unknown) => {
       const logs = ALL.map((at) => {
         const free = `m${at} has ${Math.floor(this.freeBytes(at) / MIB)} MiB free`;
         const files = spawnSync('du', ['-ah', '--threshold=2M', '.'], { cwd: this.#diskOf(at) });
