@@ -5,6 +5,9 @@ import type { Action, Application, Check } from './application.ts';
 /** The pause during a fault. Before, it doubles with each action, to spare a slow machine. */
 const PAUSE_MS = 100;
 
+/** A fault can last for thousands of actions, and a timer that overflows fires at once. */
+const DOUBLINGS_MAX = 12;
+
 /** One client for each kind of action, and what the application has acknowledged to them. */
 export class ApplicationClients {
   readonly acknowledged: { kind: string; name: string; check: Check }[] = [];
@@ -34,7 +37,7 @@ export class ApplicationClients {
         if (at === trigger && counts[at] > 1 && !counts.includes(0)) due.resolve();
         // All clients go on when the fault begins.
         await Promise.race([
-          delay(PAUSE_MS * 2 ** counts[at], null, { ref: false }),
+          delay(PAUSE_MS * 2 ** Math.min(counts[at], DOUBLINGS_MAX), null, { ref: false }),
           due.promise.then(() => delay(PAUSE_MS)),
         ]);
       }
