@@ -127,7 +127,7 @@ async function loadCommands(
     parts,
     scope,
     exchange,
-    reports: volumes.reports.commands,
+    service: volumes,
     peerAddress: settings.peerAddress ?? parts.node.host.self.peerAddress,
     ownAddresses: listenAddressesOf(settings),
     listenForBalancers,

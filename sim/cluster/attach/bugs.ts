@@ -104,7 +104,7 @@ export const ATTACH_BUGS: Readonly<Record<string, Bug>> = {
   },
   'attach: turns: a drain during the wait is ignored': {
     story: 'attach/turns/changes',
-    edits: [[ATTACHMENTS, 'this.#isReluctant && !wasReluctant', 'false']],
+    edits: [[ATTACHMENTS, 'this.isReluctant && !wasReluctant', 'false']],
   },
   'attach: each volume counts its own terms': {
     story: 'attach/passing',
@@ -130,7 +130,19 @@ export const ATTACH_BUGS: Readonly<Record<string, Bug>> = {
   },
   'attach: a sick machine goes first': {
     story: 'attach/versions',
-    edits: [[ADMISSION, 'this.#yielded.add(move);', '']],
+    edits: [[ADMISSION, '(volumes, () => true)', '(volumes, () => false)']],
+  },
+  'attach: a restarted command overtakes a standby': {
+    story: 'attach/restarts',
+    edits: [[ADMISSION, 'awaited.has(volume)', 'false']],
+  },
+  'attach: a restart waits without a standby': {
+    story: 'attach/restarts',
+    edits: [[ADMISSION, 'awaited.has(volume)', 'true']],
+  },
+  'attach: a restart moves volumes to a drained node': {
+    story: 'attach/restarts',
+    edits: [['volume/service/reports.ts', 'isReluctant === false', 'true']],
   },
   'attach: run uses an attached volume': {
     story: 'attach/passing',

@@ -43,7 +43,7 @@ import {
 import { awaitCreation, competeForSets, moveTogether, restoreTogether } from './sets.ts';
 import { pauseHolders, pauseLeader, replaceHolders, resetConnections } from './silences.ts';
 import { changeBeforeTurn, failOverInTurns } from './turns.ts';
-import { deployAtRandom, guardVersions } from './versions.ts';
+import { deployAtRandom, guardVersions, moveByRestart } from './versions.ts';
 
 const SCRIPTED: Partial<Plan> = {
   volume: { journalModes: [], handlesFiles: false },
@@ -99,6 +99,7 @@ export const ATTACH_STORIES: readonly Story[] = [
   storyOf('attach/hung-standby', copyBesideHungDisk, { ...WITNESSED, sync: 'background' }),
   storyOf('attach/slow-standby', copyBesideSlowDisk, { ...WITNESSED, sync: 'background' }),
   storyOf('attach/versions', guardVersions),
+  storyOf('attach/restarts', moveByRestart, { skipsViews: true }),
   storyOf('attach/deployments', deployAtRandom, busy, underFaults),
   storyOf('attach/absent-restore', restoreWithoutNode, WITNESSED),
   storyOf('attach/upgrade', upgrade),

@@ -4,7 +4,10 @@ import { Admission } from '../../../src/application/mount-commands/admission.ts'
 import { isOlder } from '../../../src/base/pure/app-versions.ts';
 import { QuorliteError } from '../../../src/base/pure/errors.ts';
 import { sleep, whenAborted } from '../../../src/base/system/waiting.ts';
+import type { Parts } from '../../../src/cluster/control/parts.ts';
 import type { AssembledNode } from '../../../src/node/assemble.ts';
+import type { CommandReport } from '../../../src/volume/service/command-reports.ts';
+import type { Volumes } from '../../../src/volume/service/volumes.ts';
 import type { Answer } from '../cluster.ts';
 import type { Machine } from '../machine.ts';
 import { CUT_OFF_MS } from './model.ts';
@@ -24,7 +27,18 @@ interface CommandRun {
   readonly isSick?: boolean;
   /** Delays the command between getting its volumes and storing its version. */
   readonly stallMs?: number;
+  /** Delays each request for the volumes, as the turns of other volumes do. */
+  readonly lateMs?: number;
 }
+
+/** What a node has for its commands. */
+interface CommandHost {
+  readonly admission: Admission;
+  readonly waiting: Set<CommandReport>;
+}
+
+/** A restart that lets nobody go first takes less than this. */
+const RESTART_MS = 1500;
 
 /** Machines get new versions at random, and their units start the commands again and again. */
 export async function deployAtRandom(scene: AttachScene): Promise<void> {
@@ -99,10 +113,36 @@ export async function guardVersions(scene: AttachScene): Promise<void> {
   valueOf(await standby);
 }
 
+/** A restart moves the volumes to a standby, even a busy one. Without one, it loses no time. */
+export async function moveByRestart(scene: AttachScene): Promise<void> {
+  const { world } = scene;
+  await scene.create(...VOLUMES);
+  const commands = new Commands(scene);
+  const { one, other } = scene.cast;
+  const unit = { version: null, wait: true };
+  const restartBeside = async (standby: CommandRun | null) => {
+    const first = commands.run(one, { ...unit, runMs: 3000 });
+    await scene.pause(1500);
+    const waiting = standby && commands.run(other, standby);
+    valueOf(await first);
+    const endedMs = world.now;
+    const restarted = valueOf(await commands.run(one, unit));
+    const isQuick = world.now - endedMs < RESTART_MS;
+    return { isQuick, hasMoved: waiting !== null && valueOf(await waiting) < restarted };
+  };
+  const alone = await restartBeside(null);
+  scene.expect(alone.isQuick, 'a restart has waited for nobody');
+  const busy = await restartBeside({ ...unit, lateMs: 4000 });
+  scene.expect(busy.hasMoved, 'a restarted command has overtaken a standby');
+  await scene.insist(other, 'drain', ({ db }) => db.cluster.drain(other.id));
+  const drained = await restartBeside(unit);
+  scene.expect(!drained.hasMoved, 'a restart has moved the volumes to a drained node');
+}
+
 /** Runs commands, and checks that no later tenure starts an older version. */
 class Commands {
   readonly #scene: AttachScene;
-  readonly #admissions = new WeakMap<AssembledNode, Admission>();
+  readonly #hosts = new WeakMap<AssembledNode, CommandHost>();
   readonly #started = new Map<number, string | null>();
 
   constructor(scene: AttachScene) {
@@ -117,30 +157,41 @@ class Commands {
   /** Answers with the command's tenure, when the command has ended. */
   run(machine: Machine, run: CommandRun): Promise<Answer<number>> {
     const { volumes = VOLUMES, wait = false, force = false, stallMs = 0, runMs = 0 } = run;
-    return this.#scene.ask(machine, `start ${run.version}`, async ({ attachments }, node) => {
+    return this.#scene.ask(machine, `start ${run.version}`, async (all, node) => {
       const { parts } = await node.application.whenEntered();
-      const admission = this.#admissions.get(node) ?? new Admission(parts);
-      this.#admissions.set(node, admission);
+      const host = this.#hosts.get(node) ?? hostOf(parts, all);
+      this.#hosts.set(node, host);
+      const { admission, waiting } = host;
+      const report: CommandReport = {
+        volumes,
+        state: 'ready',
+        version: run.version,
+        problem: null,
+      };
       const caller = new AbortController();
       const leave = (): void => caller.abort(new QuorliteError('timeout', 'the caller has gone'));
       node.clock.after(run.patienceMs ?? SOON_MS, leave);
       const request = { volumes, wait, force, cutOffMs: CUT_OFF_MS, onWait: () => {} };
-      const taken = await admission.admit({
+      const admitting = admission.admit({
         ...request,
         signal: caller.signal,
         inspect: () => Promise.resolve(run.version),
-        onLook: () => {},
+        onLook: ({ obstacle }) =>
+          obstacle === null ? waiting.add(report) : waiting.delete(report),
         async take(signal) {
-          const held = await attachments.attachAll(volumes, { ...request, signal });
+          if (run.lateMs !== undefined) await sleep(node.clock, run.lateMs, signal);
+          const held = await all.attachments.attachAll(volumes, { ...request, signal });
           await sleep(node.clock, stallMs);
           return { ...held, closed: whenAborted(held.over) };
         },
       });
+      const taken = await admitting.finally(() => waiting.delete(report));
       this.#onStart(taken.tenure, run.version);
       await sleep(node.clock, runMs, taken.over);
       const freed = taken.release();
       if (run.isSick === true) void admission.letOthersGoFirst(volumes, freed);
       await freed;
+      parts.scope.spawn(admission.letStandbysGoFirst(volumes));
       return taken.tenure;
     });
   }
@@ -153,4 +204,10 @@ class Commands {
     }
     this.#started.set(tenure, version);
   }
+}
+
+function hostOf(parts: Parts, service: Volumes): CommandHost {
+  const waiting = new Set<CommandReport>();
+  service.reports.commands.follow(() => [...waiting]);
+  return { admission: new Admission(parts, service), waiting };
 }

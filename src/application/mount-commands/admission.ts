@@ -4,6 +4,7 @@
  * - A command that may not start does not ask for the volumes, so it delays no other machine.
  * - Only the check within the tenure counts: a version may be stored until that tenure begins.
  * - A majority has the command's version before the command starts.
+ * - A restarted command lets a standby go first, which may be waiting for its turn.
  */
 
 import { isOlder, versionRefusal } from '../../base/pure/app-versions.ts';
@@ -19,6 +20,7 @@ import { type Parts, STEP_MS } from '../../cluster/control/parts.ts';
 import { awaitSettingsFormat } from '../../volume/service/manage/settings-format.ts';
 import { appVersionOf } from '../../volume/service/tenures/app-version.ts';
 import { awaitOtherClaims } from '../../volume/service/tenures/others-first.ts';
+import type { Volumes } from '../../volume/service/volumes.ts';
 
 /** Volumes that this node holds for a command. */
 export interface TakenVolumes {
@@ -48,24 +50,28 @@ export interface AdmissionRequest<T extends TakenVolumes = TakenVolumes> {
   readonly onWait: (reason: string) => void;
 }
 
+type RequestFilter = (request: AdmissionRequest) => boolean;
+
 /** The pause between looks at a waiting command. */
 const LOOK_MS = 500;
 
 /** How long others may go first. A drained node waits 2 s, and a unit takes 3 s to restart. */
 const TURN_MS = 5000;
 
-const OTHERS_FIRST = 'a command has failed its health check here, so other machines go first';
+const OTHERS_FIRST = 'a command has just ended here, so other machines go first';
 
 /** The version guard and the turns of one node. */
 export class Admission {
   readonly #parts: Parts;
+  readonly #service: Volumes;
   /** The commands that run here with a version. */
   readonly #versions = new Map<TakenVolumes, string>();
-  /** The volumes that this node leaves to others, for each move that is under way. */
-  readonly #yielded = new Set<readonly string[]>();
+  /** The requests that must let other nodes go first, for each move that is under way. */
+  readonly #yields = new Set<RequestFilter>();
 
-  constructor(parts: Parts) {
+  constructor(parts: Parts, service: Volumes) {
     this.#parts = parts;
+    this.#service = service;
   }
 
   /**
@@ -95,14 +101,34 @@ export class Admission {
 
   /** Admits no command on `volumes` until they are `freed`, and others have had their turn. */
   async letOthersGoFirst(volumes: readonly string[], freed: Promise<unknown>): Promise<void> {
-    const { node, scope } = this.#parts;
-    const offer = { volumes, patienceMs: extendedMs(TURN_MS, node), signal: scope.signal };
-    const move = [...volumes];
-    this.#yielded.add(move);
+    const { node } = this.#parts;
+    using _yielding = this.#yield(volumes, () => true);
     await freed;
     if (node.members.some(({ id, role }) => id !== node.id && role !== 'witness'))
-      await awaitOtherClaims(this.#parts, offer);
-    this.#yielded.delete(move);
+      await this.#offer(volumes);
+  }
+
+  /** Keeps a restarted command from the volumes that its end has freed, if a standby is ready. */
+  async letStandbysGoFirst(volumes: readonly string[]): Promise<void> {
+    const { attachments, reports } = this.#service;
+    const free = volumes.filter((volume) => !attachments.has(volume));
+    if (free.length === 0) return;
+    using _yielding = this.#yield(free, ({ wait, force }) => wait && !force);
+    const awaited = await reports.awaitedElsewhere();
+    await this.#offer(free.filter((volume) => awaited.has(volume)));
+  }
+
+  #yield(volumes: readonly string[], isAffected: RequestFilter): Disposable {
+    const mustWait: RequestFilter = (request) =>
+      isAffected(request) && request.volumes.some((volume) => volumes.includes(volume));
+    this.#yields.add(mustWait);
+    return { [Symbol.dispose]: () => this.#yields.delete(mustWait) };
+  }
+
+  #offer(volumes: readonly string[]): Promise<void> {
+    const { node, scope } = this.#parts;
+    const patienceMs = extendedMs(TURN_MS, node);
+    return awaitOtherClaims(this.#parts, { volumes, patienceMs, signal: scope.signal });
   }
 
   async #awaitEligibility(request: AdmissionRequest): Promise<void> {
@@ -163,8 +189,8 @@ export class Admission {
     return (await this.#look(request)).obstacle;
   }
 
-  #isYielding({ volumes }: AdmissionRequest): boolean {
-    return this.#yielded.values().some((move) => move.some((one) => volumes.includes(one)));
+  #isYielding(request: AdmissionRequest): boolean {
+    return this.#yields.values().some((mustWait) => mustWait(request));
   }
 
   async #look(request: AdmissionRequest): Promise<Eligibility> {

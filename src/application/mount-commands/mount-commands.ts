@@ -3,7 +3,7 @@ import { holdingOfSubject } from '../../cluster/catalog/holdings.ts';
 import { STEP_MS } from '../../cluster/control/parts.ts';
 import type { ClusterParts } from '../../cluster/databases/cluster-parts.ts';
 import type { MountRequestOrder } from '../../volume/attach/protocol.ts';
-import type { CommandReports } from '../../volume/service/command-reports.ts';
+import type { Volumes } from '../../volume/service/volumes.ts';
 import { Admission } from './admission.ts';
 import { CommandPorts, type PortsHost } from './command-ports.ts';
 import { type CommandClient, MountCommand, type MountCommandParts } from './mount-command.ts';
@@ -11,7 +11,7 @@ import { type CommandClient, MountCommand, type MountCommandParts } from './moun
 /** A node that is a member of its cluster. */
 export interface CommandsHost extends Omit<PortsHost, 'holdingPeer'> {
   readonly parts: ClusterParts;
-  readonly reports: CommandReports;
+  readonly service: Volumes;
 }
 
 /** The commands of `quorlite volume mount` that wait or run on this machine. */
@@ -22,7 +22,7 @@ export class MountCommands {
   readonly #commands = new Set<MountCommand>();
 
   constructor(host: CommandsHost) {
-    const { parts, scope, exchange, reports } = host;
+    const { parts, scope, exchange, service } = host;
     const holdingPeer: PortsHost['holdingPeer'] = (volume) => {
       const { node } = holdingOfSubject(parts.agent.catalog, volume);
       return node === parts.node.id ? null : node;
@@ -33,7 +33,7 @@ export class MountCommands {
       clock: parts.clock,
       logger: scope.logger,
       exchange,
-      admission: new Admission(parts),
+      admission: new Admission(parts, service),
       hasMajority: () => parts.catalog.leader() !== null,
       async stillHolds(tenure): Promise<boolean> {
         await parts.agent.catchUp(STEP_MS);
@@ -42,7 +42,7 @@ export class MountCommands {
       },
       commands: this.#commands,
     };
-    reports.follow(() => [...this.#commands].map(({ report }) => report));
+    service.reports.commands.follow(() => [...this.#commands].map(({ report }) => report));
     scope.onStop(() => {
       for (const command of this.#commands) command.stop('the node is stopping');
     });
@@ -58,6 +58,7 @@ export class MountCommands {
     this.#commands.add(command);
     try {
       await command.run(this.#scope.signal);
+      this.#scope.spawn(this.#parts.admission.letStandbysGoFirst(volumes));
     } catch (error) {
       mayReturn &&= client.gone.aborted;
       throw error;

@@ -49,6 +49,12 @@ export interface NodeVolumeReport extends VolumeEntry {
   readonly commands: readonly CommandReport[];
 }
 
+/** What a node tells another one of a volume. */
+interface PeerVolumeReport extends NodeVolumeReport {
+  /** See `Attachments.isReluctant`. Releases up to 0.8 do not say. */
+  readonly isReluctant?: boolean;
+}
+
 /** `databaseBytes` is 0 unless the node has mounted the volume, and that has a size limit. */
 export type BriefVolumeReport = Omit<NodeVolumeReport, 'oldestMs' | 'diskUse'>;
 
@@ -82,6 +88,7 @@ export interface ReportSources {
   /** The latest store that this node has opened for each volume. */
   readonly stores: ReadonlyMap<string, VolumeStore>;
   readonly undos: VolumeUndos;
+  readonly isReluctant: () => boolean;
   readonly excludedBytesOf: (volume: string) => number;
   readonly readUsage: (volume: string, timeoutMs: number) => Promise<ResourceAmounts | null>;
 }
@@ -102,7 +109,7 @@ export class VolumeReports {
     this.#parts = parts;
     this.#sources = sources;
     this.#peers = new Peers(parts.node, TOPIC.volumeReports, () =>
-      Promise.resolve(encodeText(JSON.stringify(this.own))),
+      Promise.resolve(encodeText(JSON.stringify(this.#forPeers))),
     );
   }
 
@@ -151,8 +158,7 @@ export class VolumeReports {
   async gather(): Promise<VolumesStatus> {
     const { others } = this.#peers;
     const { agent } = this.#parts;
-    const asking = Promise.all(others.map((id) => this.#ask(id).catch(nullIf(isOperational))));
-    const [answers] = await Promise.all([asking, agent.tryCatchUp(ANSWER_MS)]);
+    const [answers] = await Promise.all([this.#askAll(others), agent.tryCatchUp(ANSWER_MS)]);
     const all = [...this.own, ...answers.flatMap((reports) => reports ?? [])];
     const statusOf = (entry: VolumeEntry): Promise<VolumeStatus> =>
       this.#statusOf(
@@ -163,6 +169,21 @@ export class VolumeReports {
     const unanswered = others.filter((_, at) => answers[at] === null);
     const dropped = await listUndroppable(this.#parts, this.#sources.undos);
     return { volumes, dropped, unanswered };
+  }
+
+  /** Returns the volumes for which a command is ready on another node that would take them. */
+  async awaitedElsewhere(): Promise<Set<string>> {
+    const answers = await this.#askAll(this.#peers.others);
+    const awaited = answers
+      .flatMap((reports) => reports ?? [])
+      .filter(({ isReluctant }) => isReluctant === false)
+      .filter(({ commands }) => commands.some(({ state }) => state === 'ready'));
+    return new Set(awaited.map(({ volume }) => volume));
+  }
+
+  get #forPeers(): PeerVolumeReport[] {
+    const isReluctant = this.#sources.isReluctant();
+    return this.own.map((report) => ({ ...report, isReluctant }));
   }
 
   /** Returns null if the disk is sick or fails, which other problems report. */
@@ -180,11 +201,16 @@ export class VolumeReports {
     return this.#measure(() => databaseBytesIn(this.#parts, volume)) ?? 0;
   }
 
-  async #ask(id: NodeId): Promise<NodeVolumeReport[]> {
+  /** Has null for each node that does not answer. */
+  #askAll(nodes: readonly NodeId[]): Promise<(PeerVolumeReport[] | null)[]> {
+    return Promise.all(nodes.map((id) => this.#ask(id).catch(nullIf(isOperational))));
+  }
+
+  async #ask(id: NodeId): Promise<PeerVolumeReport[]> {
     const answer = await this.#peers.ask(id, null, {
       timeoutMs: extendedMs(ANSWER_MS, this.#parts.node),
     });
-    return JSON.parse(decodeText(answer)) as NodeVolumeReport[];
+    return JSON.parse(decodeText(answer)) as PeerVolumeReport[];
   }
 
   async #statusOf(entry: VolumeEntry, reports: readonly NodeVolumeReport[]): Promise<VolumeStatus> {
