@@ -113,7 +113,8 @@ export class Admission {
     const { attachments, reports } = this.#service;
     const free = volumes.filter((volume) => !attachments.has(volume));
     if (free.length === 0) return;
-    using _yielding = this.#yield(free, ({ wait, force }) => wait && !force);
+    const isBack = (): boolean => free.some((volume) => attachments.has(volume));
+    using _yielding = this.#yield(free, ({ wait, force }) => wait && !force && !isBack());
     const awaited = await reports.awaitedElsewhere();
     await this.#offer(free.filter((volume) => awaited.has(volume)));
   }
